@@ -44,15 +44,15 @@ use crate::model::names::MANAGER;
 use crate::reconcile::{ReconcileError, Reconciler, Requeue, fingerprint};
 
 /// Time between reconciliations of a cluster at rest. Every change causes a reconciliation at once.
-const AT_REST: Duration = Duration::from_secs(300);
+const AT_REST_INTERVAL: Duration = Duration::from_secs(300);
 /// Time between reconciliations of a cluster that is changing.
-const CHANGING: Duration = Duration::from_secs(1);
+const CHANGING_INTERVAL: Duration = Duration::from_secs(1);
 /// Time between reconciliations of a cluster that waits for something.
-const WAITING: Duration = Duration::from_secs(15);
+const WAITING_INTERVAL: Duration = Duration::from_secs(15);
 /// Time between reconciliations of a cluster that waits for a correction outside Kubernetes.
-const SLOWLY: Duration = Duration::from_secs(60);
+const SLOW_INTERVAL: Duration = Duration::from_secs(60);
 /// Time in which further changes are gathered before a reconciliation.
-const DEBOUNCE: Duration = Duration::from_millis(200);
+const DEBOUNCE_DELAY: Duration = Duration::from_millis(200);
 /// Most reconciliations at the same time. There is never more than one of the same cluster.
 const MAX_CONCURRENT: u16 = 16;
 /// Time between two questions to the members of a cluster between reconciliations.
@@ -78,7 +78,7 @@ impl Iterator for WatchPauses {
     fn next(&mut self) -> Option<Duration> {
         self.failures = self.failures.saturating_add(1);
         Some(with_jitter(backoff::delay(
-            DEBOUNCE,
+            DEBOUNCE_DELAY,
             MAX_WATCH_PAUSE,
             self.failures,
         )))
@@ -134,7 +134,7 @@ pub async fn run(
 
     let (trigger, triggered) = mpsc::channel(64);
     let config = ControllerConfig::default()
-        .debounce(DEBOUNCE)
+        .debounce(DEBOUNCE_DELAY)
         .concurrency(MAX_CONCURRENT);
     let controller = of_clusters(&client, namespace).with_config(config);
 
@@ -291,10 +291,10 @@ async fn reconcile(
     let outcome = context.reconciler.run(&resource, &cluster).await?;
 
     let (result, wait) = match outcome.requeue {
-        Requeue::Soon => ("goes_on", CHANGING),
-        Requeue::Later => ("waits", WAITING),
-        Requeue::Slowly => ("waits", SLOWLY),
-        Requeue::Rest => ("rests", AT_REST),
+        Requeue::Soon => ("goes_on", CHANGING_INTERVAL),
+        Requeue::Later => ("waits", WAITING_INTERVAL),
+        Requeue::Slowly => ("waits", SLOW_INTERVAL),
+        Requeue::Rest => ("rests", AT_REST_INTERVAL),
     };
     let result = if outcome.refused { "failed" } else { result };
     context.reconciler.metrics.passed(result);
@@ -332,7 +332,7 @@ fn error_policy(
     context.reconciler.metrics.passed("failed");
     if error.is_race() {
         debug!(cluster = %key, %error, "reconciliation is requeued");
-        return Action::requeue(with_jitter(CHANGING));
+        return Action::requeue(with_jitter(CHANGING_INTERVAL));
     }
 
     warn!(cluster = %key, %error, "reconciliation failed");
@@ -345,7 +345,7 @@ fn error_policy(
         failures: 0,
     });
     watched.failures = watched.failures.saturating_add(1);
-    let wait = backoff::delay(CHANGING, MAX_BACKOFF, watched.failures);
+    let wait = backoff::delay(CHANGING_INTERVAL, MAX_BACKOFF, watched.failures);
     Action::requeue(with_jitter(wait))
 }
 
@@ -355,7 +355,7 @@ impl Context {
         self.reconciler.metrics.watch_failed("XmppCluster", error);
 
         let mut warned = self.warned.lock();
-        if warned.is_none_or(|it| it.elapsed() >= SLOWLY) {
+        if warned.is_none_or(|it| it.elapsed() >= SLOW_INTERVAL) {
             *warned = Some(Instant::now());
             warn!(%error, "a watch was interrupted");
         }

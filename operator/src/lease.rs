@@ -1,10 +1,10 @@
 //! Elects the replica of the operator that acts: the holder of a Lease. The other replicas wait to
 //! take over.
 //!
-//! A replica considers a Lease expired once it has seen it unchanged for [`DURATION`]; it never
-//! compares the clocks of two machines. A holder that cannot renew its Lease ends its process. Two
-//! replicas may therefore act at the same time, but only for a moment. Every destructive request
-//! names the unique id of its object, so that this does no harm.
+//! A replica considers a Lease expired once it has seen it unchanged for [`LEASE_LIFETIME`]; it
+//! never compares the clocks of two machines. A holder that cannot renew its Lease ends its
+//! process. Two replicas may therefore act at the same time, but only for a moment. Every
+//! destructive request names the unique id of its object, so that this does no harm.
 //!
 //! `kube` has no leader election. The crates that add one (`kube-lease-manager`,
 //! `kube-leader-election`, `kubert`) compare the holder's `renewTime` with their own clock, so a
@@ -23,12 +23,12 @@ use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
 /// Time without a renewal after which another replica may take the Lease.
-const DURATION: Duration = Duration::from_secs(15);
-/// Time without a renewal after which the holder ends its process: shorter than [`DURATION`], so
-/// that it stops before another starts.
-const DEADLINE: Duration = Duration::from_secs(10);
+const LEASE_LIFETIME: Duration = Duration::from_secs(15);
+/// Time without a renewal after which the holder ends its process: shorter than [`LEASE_LIFETIME`],
+/// so that it stops before another starts.
+const RENEWAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time between two attempts to take or renew the Lease.
-const PERIOD: Duration = Duration::from_secs(2);
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The Lease, and the name of this replica.
 #[derive(Clone)]
@@ -57,7 +57,7 @@ fn decide(lease: Option<&LeaseSpec>, me: &str, unchanged: Duration) -> Decision 
     match lease.holder_identity.as_deref().unwrap_or_default() {
         "" => Decision::Write(transitions.saturating_add(1)),
         holder if holder == me => Decision::Write(transitions),
-        _ if unchanged >= DURATION => Decision::Write(transitions.saturating_add(1)),
+        _ if unchanged >= LEASE_LIFETIME => Decision::Write(transitions.saturating_add(1)),
         _ => Decision::Leave,
     }
 }
@@ -105,7 +105,7 @@ impl Election {
                 }
                 Err(error) => warn!(%error, "the Lease cannot be read"),
             }
-            sleep(PERIOD).await;
+            sleep(RETRY_INTERVAL).await;
         }
     }
 
@@ -116,24 +116,24 @@ impl Election {
     pub async fn keep(&self) -> anyhow::Result<()> {
         let mut renewed = Instant::now();
         loop {
-            sleep(PERIOD).await;
+            sleep(RETRY_INTERVAL).await;
             let began = Instant::now();
             let renew = async {
                 let found = self.api.get_opt(&self.name).await?;
                 self.write(found, Duration::ZERO).await
             };
             // Other replicas count from the last renewal, however long this attempt takes.
-            match tokio::time::timeout_at(renewed + DEADLINE, renew).await {
+            match tokio::time::timeout_at(renewed + RENEWAL_TIMEOUT, renew).await {
                 Ok(Ok(true)) => renewed = began,
                 Ok(Ok(false)) => bail!("another replica acquired the Lease {}", self.name),
                 Ok(Err(error)) => warn!(%error, "the Lease was not renewed"),
                 Err(_) => warn!("the Lease was not renewed in time"),
             }
-            if renewed.elapsed() >= DEADLINE {
+            if renewed.elapsed() >= RENEWAL_TIMEOUT {
                 bail!(
                     "the Lease {} could not be renewed for {} s",
                     self.name,
-                    DEADLINE.as_secs()
+                    RENEWAL_TIMEOUT.as_secs()
                 );
             }
         }
@@ -182,7 +182,7 @@ impl Election {
             metadata,
             spec: Some(LeaseSpec {
                 holder_identity: Some(self.me.clone()),
-                lease_duration_seconds: i32::try_from(DURATION.as_secs()).ok(),
+                lease_duration_seconds: i32::try_from(LEASE_LIFETIME.as_secs()).ok(),
                 lease_transitions: Some(transitions),
                 acquire_time: acquired.or_else(|| Some(now.clone())),
                 renew_time: Some(now),
@@ -215,7 +215,7 @@ mod tests {
         let election = Election::new(api, "lease".to_owned(), "me".to_owned());
         let start = Instant::now();
         election.keep().await.expect_err("it is lost");
-        assert!(start.elapsed() < DURATION, "{:?}", start.elapsed());
+        assert!(start.elapsed() < LEASE_LIFETIME, "{:?}", start.elapsed());
     }
 
     fn held(by: &str) -> LeaseSpec {
@@ -239,6 +239,9 @@ mod tests {
             Decision::Write(3)
         );
         assert_eq!(decide(Some(&held("b")), "a", soon), Decision::Leave);
-        assert_eq!(decide(Some(&held("b")), "a", DURATION), Decision::Write(4));
+        assert_eq!(
+            decide(Some(&held("b")), "a", LEASE_LIFETIME),
+            Decision::Write(4)
+        );
     }
 }

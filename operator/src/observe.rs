@@ -24,7 +24,7 @@ use crate::model::names::{CONTAINER, REVOKE};
 
 /// Age up to which an event counts. Kubernetes repeats an event more often than that while its
 /// cause lasts.
-const RECENT: Duration = Duration::from_secs(900);
+const RECENT_WINDOW: Duration = Duration::from_secs(900);
 
 /// Everything that a reconciliation has read from the API server.
 #[derive(Clone, Debug, Default)]
@@ -139,7 +139,7 @@ async fn chart(access: &Access, cluster: &Cluster, known: &Secrets) -> Result<Ch
 }
 
 fn recent(mut events: Vec<SeenEvent>, now: Timestamp) -> Vec<SeenEvent> {
-    events.retain(|event| !is_past(event.at, RECENT, now));
+    events.retain(|event| !is_past(event.at, RECENT_WINDOW, now));
     events
 }
 

@@ -81,7 +81,7 @@ pub(crate) use completion::ReplyCompleter;
 pub(crate) use context::HELD;
 pub use context::{Resources, StreamContext, StreamGate, StreamLimits};
 use delivery::FILL_BYTES;
-pub(crate) use ending::{LINGER, close};
+pub(crate) use ending::{LINGER_TIMEOUT, close};
 pub use fan_out::FanOutLimiter;
 pub(crate) use fan_out::Reservation;
 pub(crate) use flood::Flood;

@@ -16,7 +16,7 @@ use tokio::net::TcpStream;
 use xmpp_node_client::proxy::{Convention, Proxies, Proxy};
 use xmpp_node_client::tls::{install_provider, provider};
 
-const KEEPALIVE: Duration = Duration::from_secs(60);
+const KEEPALIVE_DELAY: Duration = Duration::from_secs(60);
 
 static PROXIES: LazyLock<Proxies> = LazyLock::new(|| Proxies::from_env(Convention::Node));
 
@@ -81,7 +81,7 @@ fn tls(roots: RootCertStore) -> Result<ClientConfig, rustls::Error> {
 pub(crate) async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
     let socket = TcpStream::connect(address).await?;
     socket.set_nodelay(true)?;
-    SockRef::from(&socket).set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE))?;
+    SockRef::from(&socket).set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE_DELAY))?;
     Ok(socket)
 }
 

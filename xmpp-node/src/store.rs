@@ -73,12 +73,12 @@ use xmpp_store::{Database, Error};
 
 use self::embedded::Embedded;
 use self::external::Plan;
-use self::reading::{ATTEMPT, CATCH_UP, QUERY_TIMEOUT};
+use self::reading::{ATTEMPT_TIMEOUT, CATCH_UP_TIMEOUT, QUERY_TIMEOUT};
 pub(crate) use self::remote::REQUEST_KIND;
 
 /// A store is slow while one call of its writer has taken so long, or the writer has been behind
 /// for so long.
-const SLOW: Duration = Duration::from_secs(5);
+const SLOW_THRESHOLD: Duration = Duration::from_secs(5);
 
 /// The most damaged rows that wait to be mended.
 const MAX_BAD_ROWS: usize = 256;
@@ -213,7 +213,7 @@ impl Store {
         };
         // The other members have what is lost here.
         let _ = timeout(
-            SLOW,
+            SLOW_THRESHOLD,
             join(blocking(move || database.sync()), self.save_progress()),
         )
         .await;
@@ -273,10 +273,15 @@ impl Store {
                 )
             }
             (Some((state, cause)), ..) => (*state, Some(cause.clone())),
-            _ if shared.behind_since.is_some_and(|it| it.elapsed() >= SLOW) => (
-                StoreState::Slow,
-                Some("records arrive faster than the store can write them".to_owned()),
-            ),
+            _ if shared
+                .behind_since
+                .is_some_and(|it| it.elapsed() >= SLOW_THRESHOLD) =>
+            {
+                (
+                    StoreState::Slow,
+                    Some("records arrive faster than the store can write them".to_owned()),
+                )
+            }
             _ if *self.written.borrow() < trimmed => (StoreState::Filling, None),
             _ => (StoreState::Complete, None),
         };
@@ -393,7 +398,8 @@ impl Shared {
     }
 
     fn is_slow(&self) -> bool {
-        self.busy_since.is_some_and(|since| since.elapsed() >= SLOW)
+        self.busy_since
+            .is_some_and(|since| since.elapsed() >= SLOW_THRESHOLD)
     }
 }
 

@@ -84,7 +84,7 @@ impl Pages {
     /// Measures traffic, and renders the status for open pages. Never ends.
     pub(crate) async fn follow(self: Arc<Self>) {
         let mut leadership = self.node.consensus.leadership();
-        let mut tick = ticks::every(PERIOD);
+        let mut tick = ticks::every(SAMPLE_INTERVAL);
         let mut noted = None;
         loop {
             let leaderless_period = leadership.borrow_and_update().leaderless_period;
@@ -177,4 +177,4 @@ async fn events(
 }
 
 /// Time between two samples of the traffic, and between two changes of open pages.
-const PERIOD: Duration = Duration::from_secs(1);
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);

@@ -18,7 +18,7 @@ use crate::model::cluster::Cluster;
 use crate::model::{Problem, Verdict};
 
 /// More than the time between two reconciliations of a cluster at rest.
-const NEAR: SignedDuration = SignedDuration::from_mins(6);
+const NEAR_WINDOW: SignedDuration = SignedDuration::from_mins(6);
 
 /// The words for one kind of scheduled Job.
 struct Task {
@@ -94,7 +94,7 @@ pub fn conclude(
 pub fn may_change(found: &BackupJobs, status: Option<&BackupStatus>, now: Timestamp) -> bool {
     let deadline = status.and_then(|it| it.deadline.as_ref()?.parse::<Timestamp>().ok());
     found.jobs.iter().any(|it| end(it).is_none())
-        || deadline.is_some_and(|it| it >= now && it.duration_since(now) < NEAR)
+        || deadline.is_some_and(|it| it >= now && it.duration_since(now) < NEAR_WINDOW)
 }
 
 /// The Jobs of one task.

@@ -40,7 +40,7 @@ pub const INSPECT: &str = "inspect";
 const MAX_RETRIES: i32 = 3;
 /// Time after which a Job that restores is removed. If it failed, the operator then makes another
 /// one.
-const FORGET_SECONDS: i32 = 300;
+const JOB_LIFETIME_SECONDS: i32 = 300;
 
 const DATABASE_DIR: &str = "/etc/xmpp/database";
 const DATABASE_CA_DIR: &str = "/etc/xmpp/database-ca";
@@ -279,7 +279,7 @@ fn single_job(
         metadata: metadata(cluster, &name, component)?,
         spec: Some(JobSpec {
             backoff_limit: Some(MAX_RETRIES),
-            ttl_seconds_after_finished: Some(FORGET_SECONDS),
+            ttl_seconds_after_finished: Some(JOB_LIFETIME_SECONDS),
             ..Default::default()
         }),
         status: None,

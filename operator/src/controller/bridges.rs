@@ -26,7 +26,7 @@ use xmpp_core::backoff;
 
 use self::bindings::Binder;
 pub use self::bindings::BridgeRole;
-use super::{CHANGING, MAX_BACKOFF, POLL_INTERVAL, metadata_api};
+use super::{CHANGING_INTERVAL, MAX_BACKOFF, POLL_INTERVAL, metadata_api};
 use crate::api::{Access, BridgeCache, BridgeScope};
 use crate::crd::{Tolerant, XmppBridge, XmppCluster};
 use crate::metrics::Metrics;
@@ -226,7 +226,7 @@ fn paced<K, E>(
     events.then(move |event| {
         let wait = event
             .is_err()
-            .then(|| backoff::delay(CHANGING, MAX_BACKOFF, failures));
+            .then(|| backoff::delay(CHANGING_INTERVAL, MAX_BACKOFF, failures));
         failures = match &event {
             Ok(Event::Init) => failures,
             Ok(_) => 0,

@@ -101,7 +101,7 @@ impl Link {
     /// When the last tenth of its validity begins. A CA of decades must not warn for years.
     pub(super) fn warn_after(&self) -> Timestamp {
         let tenth = self.not_after.duration_since(self.not_before) / 10;
-        let ahead = SignedDuration::from_secs(tenth.min(LONGEST_WARNING).as_secs());
+        let ahead = SignedDuration::from_secs(tenth.min(MAX_WARNING_PERIOD).as_secs());
         self.not_after.checked_sub(ahead).unwrap_or(self.not_after)
     }
 
@@ -208,7 +208,7 @@ const fn advice(defect: Defect) -> &'static str {
 
 /// Reason of a chain that clients reject at any time.
 pub(super) const UNTRUSTED: &str = "CertificateUntrusted";
-const LONGEST_WARNING: SignedDuration = SignedDuration::from_hours(90 * 24);
+const MAX_WARNING_PERIOD: SignedDuration = SignedDuration::from_hours(90 * 24);
 
 #[cfg(test)]
 pub(super) mod tests;

@@ -30,7 +30,8 @@ impl Keyring {
     /// Whether an internal certificate stays as it is. `beside` is the `ca.crt` in its Secret.
     pub(super) fn keeps(&self, certificate: &[u8], beside: Option<&str>, now: Timestamp) -> bool {
         if self.announces() {
-            return Facts::read(certificate).is_some_and(|it| it.not_after > now + LAST_RESORT);
+            return Facts::read(certificate)
+                .is_some_and(|it| it.not_after > now + LAST_RESORT_MARGIN);
         }
 
         let ca = self.internal_ca();
@@ -101,4 +102,4 @@ impl Keyring {
 }
 
 /// This long before a certificate expires, it is replaced even if a member rejects the new CA.
-const LAST_RESORT: SignedDuration = SignedDuration::from_hours(24);
+const LAST_RESORT_MARGIN: SignedDuration = SignedDuration::from_hours(24);

@@ -115,12 +115,12 @@ impl Rollover {
         };
         let host = cluster.names.service_host();
         let url_works =
-            |slot: Slot| slot.covers(held, &host) && slot.is_valid_for(held, now, MARGIN);
+            |slot: Slot| slot.covers(held, &host) && slot.is_valid_for(held, now, EXPIRY_MARGIN);
 
         let is_needed = (!DOMAIN.ca(held).is_empty() && is_new(DOMAIN, &self.for_bridges(held)))
             || (is_new(SERVICE, &self.for_applications(held))
                 && (url_works(DOMAIN) || url_works(SERVICE)));
-        is_needed && DOMAIN.is_valid_for(held, now, MARGIN)
+        is_needed && DOMAIN.is_valid_for(held, now, EXPIRY_MARGIN)
     }
 
     /// Keeps the CAs of `held` that `desired` lacks.
@@ -252,5 +252,5 @@ pub(crate) fn application_trust(
 /// Time until pods see a changed Secret: by default, the kubelet needs up to 90 seconds.
 const KUBELET_DELAY: SignedDuration = SignedDuration::from_secs(120);
 /// A certificate with less time left is replaced without waiting.
-const MARGIN: SignedDuration = SignedDuration::from_secs(150);
+const EXPIRY_MARGIN: SignedDuration = SignedDuration::from_secs(150);
 const PUBLISHING_TIMEOUT: SignedDuration = SignedDuration::from_mins(10);

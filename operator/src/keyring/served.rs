@@ -128,7 +128,7 @@ impl Keyring {
         let candidate = self.candidate(cluster, secrets, now)?.filter(|it| {
             *it == DOMAIN.copy(held)
                 || DOMAIN.is_valid_for(it, now, SignedDuration::ZERO)
-                || !DOMAIN.is_valid_for(held, now, LAST_RESORT)
+                || !DOMAIN.is_valid_for(held, now, LAST_RESORT_MARGIN)
         });
         let mut desired = candidate.unwrap_or_else(|| DOMAIN.copy(held));
         if desired.is_empty() {
@@ -192,4 +192,4 @@ fn given_certificate(cluster: &Cluster, secrets: &Secrets, now: Timestamp) -> Op
 
 /// This long before the members' certificate expires, they get its successor even if that has a
 /// faulty chain.
-const LAST_RESORT: SignedDuration = SignedDuration::from_hours(1);
+const LAST_RESORT_MARGIN: SignedDuration = SignedDuration::from_hours(1);

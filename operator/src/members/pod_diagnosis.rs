@@ -25,7 +25,7 @@ const MAX_MESSAGE_CHARS: usize = 500;
 /// Time that a node has to answer after its container has started.
 const STARTUP_TIMEOUT: SignedDuration = SignedDuration::from_secs(30);
 /// A pod that still exists so long after the end of its grace period does not terminate by itself.
-const OVERDUE: SignedDuration = SignedDuration::from_secs(60);
+const TERMINATION_TIMEOUT: SignedDuration = SignedDuration::from_secs(60);
 /// A crash counts for this long. The kubelet waits at most five minutes between restarts; this is
 /// twice that.
 const CRASH_WINDOW: SignedDuration = SignedDuration::from_secs(600);
@@ -120,7 +120,7 @@ fn machine_is_silent(status: &PodStatus) -> bool {
 /// A pod that should have terminated. Its deletion timestamp is the end of the grace period.
 fn overdue(pod: &KubePod, now: Timestamp) -> Option<Diagnosis> {
     let end = pod.metadata.deletion_timestamp.as_ref()?.0;
-    (now.duration_since(end) >= OVERDUE).then(|| {
+    (now.duration_since(end) >= TERMINATION_TIMEOUT).then(|| {
         let machine = machine(pod);
         diagnosis(
             "StuckTerminating",

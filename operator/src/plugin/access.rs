@@ -50,7 +50,7 @@ const MAX_ANSWER_BYTES: u64 = 16 << 20;
 /// Time for a member to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time to connect to the API server.
-const CONNECT: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Name of the container in a member's pod.
 const CONTAINER: &str = "xmpp-node";
 /// Directory with a member's admin socket.
@@ -81,7 +81,7 @@ impl Access {
                 "specify the file with --kubeconfig or $KUBECONFIG, and the context with --context",
             )
         })?;
-        connection.config.connect_timeout = Some(CONNECT);
+        connection.config.connect_timeout = Some(CONNECT_TIMEOUT);
 
         let namespace = target.namespace.clone();
         let namespace = namespace.unwrap_or_else(|| connection.config.default_namespace.clone());

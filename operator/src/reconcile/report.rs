@@ -27,7 +27,7 @@ use crate::report::{self, Findings};
 
 /// Least time between two writes of the status if only bridges have changed: bridges may connect
 /// and disconnect at any rate.
-const BRIDGES_EVERY: Duration = Duration::from_secs(10);
+const MIN_BRIDGES_INTERVAL: Duration = Duration::from_secs(10);
 /// Most unknown bridges of one cluster for which events are written, in the life of this process:
 /// anybody who can connect can invent names.
 const MAX_UNKNOWN_BRIDGES: usize = 16;
@@ -146,7 +146,7 @@ impl Reconciler {
 
     fn wrote_lately(&self, cluster: &Cluster) -> bool {
         let written = self.memory.of(cluster, |memory| memory.status_written);
-        written.is_some_and(|written| written.elapsed() < BRIDGES_EVERY)
+        written.is_some_and(|written| written.elapsed() < MIN_BRIDGES_INTERVAL)
     }
 }
 

@@ -2,9 +2,9 @@
 //! for status and events. Pure.
 //!
 //! Each member reports only the attempts that reached it, until the bridge registers at any member.
-//! A refusal counts for [`RECENT`] after the last attempt, so a bridge that keeps trying is shown
-//! all the time. The message contains no counter, and only the time of the first attempt: it does
-//! not change while the cause is the same.
+//! A refusal counts for [`RECENT_WINDOW`] after the last attempt, so a bridge that keeps trying is
+//! shown all the time. The message contains no counter, and only the time of the first attempt: it
+//! does not change while the cause is the same.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use crate::model::cluster::Cluster;
 use crate::model::names;
 
 /// Time for which a refusal counts: longer than any bridge waits between two attempts.
-pub const RECENT: Duration = Duration::from_secs(900);
+pub const RECENT_WINDOW: Duration = Duration::from_secs(900);
 
 /// Why members refuse a bridge.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -171,7 +171,8 @@ fn last<'a>(
     refusals: impl Iterator<Item = &'a RefusalStatus>,
     now: Timestamp,
 ) -> Option<RefusalStatus> {
-    let recent = now.as_millisecond() - i64::try_from(RECENT.as_millis()).unwrap_or(i64::MAX);
+    let recent =
+        now.as_millisecond() - i64::try_from(RECENT_WINDOW.as_millis()).unwrap_or(i64::MAX);
     let recent = u64::try_from(recent).unwrap_or_default();
     let refusals: Vec<_> = refusals.filter(|one| one.at.unix_ms() >= recent).collect();
     let last = refusals.iter().max_by_key(|refusal| refusal.at.unix_ms())?;

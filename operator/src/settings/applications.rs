@@ -1,8 +1,9 @@
 //! Turns `spec.applications` into requests, and times the rotation of credentials. Pure.
 //!
-//! New credentials in a Secret are added beside the previous ones, which end after [`OVERLAP`]. At
-//! any other time the cluster gets only those of the Secret, so a restore revives no old token.
-//! Only a Secret that was filled from a restore names further tokens, which end with its own.
+//! New credentials in a Secret are added beside the previous ones, which end after
+//! [`OVERLAP_WINDOW`]. At any other time the cluster gets only those of the Secret, so a restore
+//! revives no old token. Only a Secret that was filled from a restore names further tokens, which
+//! end with its own.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,7 @@ use serde_with::skip_serializing_none;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Application, ApprovalHook, Request, Secret, Webhook};
 
-use super::bridges::OVERLAP;
+use super::bridges::OVERLAP_WINDOW;
 use super::level::ClusterLevel;
 use super::sources;
 use crate::crd::{ApplicationSpec, ApproveSpec, WebhookSpec};
@@ -90,7 +91,7 @@ impl Entry {
     /// Whether the previous credentials are due to end.
     pub(crate) fn overlap_has_ended(&self, now: Timestamp) -> bool {
         let since = self.rotating_since;
-        since.is_some_and(|it| now.as_second().abs_diff(it) >= OVERLAP.as_secs())
+        since.is_some_and(|it| now.as_second().abs_diff(it) >= OVERLAP_WINDOW.as_secs())
     }
 }
 

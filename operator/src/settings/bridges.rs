@@ -2,8 +2,8 @@
 //! them in line. Pure.
 //!
 //! A changed secret is added beside the old one, so that no bridge is cut off. The old one is
-//! retired after [`OVERLAP`]. A bridge whose secret may be somebody else's is removed and added
-//! again instead, which ends its streams and returns its queue to the senders.
+//! retired after [`OVERLAP_WINDOW`]. A bridge whose secret may be somebody else's is removed and
+//! added again instead, which ends its streams and returns its queue to the senders.
 
 pub mod holders;
 mod reserved;
@@ -16,7 +16,7 @@ use xmpp_node_api::admin::{Bridge, BridgeLimits, Request, Secret};
 
 /// Time for which the old secret is accepted beside the new one: longer than the kubelet takes to
 /// refresh a mounted Secret.
-pub const OVERLAP: Duration = Duration::from_secs(600);
+pub const OVERLAP_WINDOW: Duration = Duration::from_secs(600);
 
 /// A bridge as the cluster should have it.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
@@ -139,7 +139,8 @@ impl Changes {
         };
 
         self.generations.insert(name.clone(), generation);
-        if now.duration_since(since) >= jiff::SignedDuration::try_from(OVERLAP).unwrap_or_default()
+        if now.duration_since(since)
+            >= jiff::SignedDuration::try_from(OVERLAP_WINDOW).unwrap_or_default()
         {
             self.requests.extend(retire);
         } else if retire.is_some() {

@@ -36,9 +36,9 @@ impl Harness {
 
     /// Lets an idle cluster run for so many hours, with clocks that agree.
     pub(super) fn run_hours(&mut self, hours: u64) {
-        for _ in 0..hours * 3_600_000 / clock::PERIOD {
+        for _ in 0..hours * 3_600_000 / clock::READING_INTERVAL {
             self.read_clocks(
-                self.stopped.expect("the clocks are set") + clock::PERIOD,
+                self.stopped.expect("the clocks are set") + clock::READING_INTERVAL,
                 true,
             );
         }

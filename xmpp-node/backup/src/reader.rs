@@ -21,7 +21,7 @@ use crate::{BackupError, Head, PIECE_BYTES, array, line};
 /// A frame with a batch that has no records. It keeps a node waiting while an earlier state is
 /// read.
 const EMPTY_FRAME: [u8; 7] = [3, 0, 0, 0, 0, 0, 0];
-const KEEPALIVE: Duration = Duration::from_secs(5);
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A file of which all that needs no key has been read.
 pub struct Locked {
@@ -147,7 +147,7 @@ impl Replay {
             file.copy_rows(out)?;
             loop {
                 let written = *self.written.get_or_insert_with(Instant::now);
-                if file.contents.store.is_some() && written.elapsed() >= KEEPALIVE {
+                if file.contents.store.is_some() && written.elapsed() >= KEEPALIVE_INTERVAL {
                     out.write_all(&EMPTY_FRAME)?;
                     out.flush()?;
                     self.written = None;

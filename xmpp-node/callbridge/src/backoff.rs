@@ -31,12 +31,12 @@ impl Backoff {
     /// The answer is no if the last immediate retry was less than a second ago; otherwise a
     /// server that ends new streams would be asked in a tight loop.
     pub(crate) fn lost(&mut self, now: Instant, held: Duration) -> bool {
-        if held >= SETTLED {
+        if held >= STABLE_AFTER {
             self.failures = 0;
         }
         let recent = self
             .last_immediate
-            .is_some_and(|last| now.saturating_duration_since(last) < SETTLED);
+            .is_some_and(|last| now.saturating_duration_since(last) < STABLE_AFTER);
         if !recent {
             self.last_immediate = Some(now);
         }
@@ -52,7 +52,7 @@ impl Backoff {
 }
 
 /// A stream that lasted this long was stable.
-const SETTLED: Duration = Duration::from_secs(1);
+const STABLE_AFTER: Duration = Duration::from_secs(1);
 
 #[cfg(test)]
 mod tests {

@@ -57,7 +57,7 @@ pub(crate) async fn run(connection: Connection, state: &mut BridgeState) -> Endi
     state.session.lost();
     match ending {
         Ok(ending) => {
-            let _ = tokio::time::timeout(FAREWELL, writer.shutdown()).await;
+            let _ = tokio::time::timeout(FAREWELL_TIMEOUT, writer.shutdown()).await;
             ending
         }
         Err(failure) => {
@@ -68,7 +68,7 @@ pub(crate) async fn run(connection: Connection, state: &mut BridgeState) -> Endi
                     writer.write_all(error.to_xml().as_bytes()).await?;
                     writer.shutdown().await
                 };
-                let _ = tokio::time::timeout(FAREWELL, told).await;
+                let _ = tokio::time::timeout(FAREWELL_TIMEOUT, told).await;
             }
             Ending::Lost(failure)
         }
@@ -126,7 +126,7 @@ async fn drive(
             if shared.stop.is_cancelled() && nothing_left {
                 out.extend_from_slice(b"</stream:stream>");
                 closing = true;
-                timer.as_mut().reset(Instant::now() + CLOSING);
+                timer.as_mut().reset(Instant::now() + CLOSING_TIMEOUT);
             }
         }
         if !closing && let Some(deadline) = state.session.deadline() {
@@ -343,9 +343,9 @@ const WRITE_BYTES: usize = 32 * 1024;
 /// The most received stanzas that wait for space in the inbox. Then reading stops.
 const MAX_PENDING_STANZAS: usize = 512;
 /// The longest wait for the answer to our closing tag.
-const CLOSING: Duration = Duration::from_secs(1);
+const CLOSING_TIMEOUT: Duration = Duration::from_secs(1);
 /// The longest time for writing a last error.
-const FAREWELL: Duration = Duration::from_millis(100);
+const FAREWELL_TIMEOUT: Duration = Duration::from_millis(100);
 
 #[cfg(test)]
 mod tests;

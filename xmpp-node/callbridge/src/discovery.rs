@@ -159,7 +159,7 @@ impl Discovery {
         if let Some(resolver) = &self.resolver {
             return Ok(resolver.clone());
         }
-        let resolver = dns::resolver(self.dns, ATTEMPT)
+        let resolver = dns::resolver(self.dns, ATTEMPT_TIMEOUT)
             .map_err(|source| DiscoveryError::Resolver { source })?;
         Ok(self.resolver.insert(resolver).clone())
     }
@@ -285,7 +285,7 @@ fn absolute_name(name: &str) -> Result<Name, DiscoveryError> {
 }
 
 /// The longest wait of one query, which is repeated.
-const ATTEMPT: Duration = Duration::from_secs(1);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The most targets that are looked up. No cluster has more nodes, and a hostile answer must not
 /// cause many lookups.
 const MAX_TARGETS: usize = 32;

@@ -117,11 +117,11 @@ async fn probe(jid: &str, bridge: &Bridge, receiver: &mut Receiver) -> anyhow::R
         }
         anyhow::bail!("the bridge was stopped")
     };
-    match tokio::time::timeout(PROBE, round_trip).await {
+    match tokio::time::timeout(PROBE_TIMEOUT, round_trip).await {
         Ok(outcome) => outcome?,
         Err(_) => anyhow::bail!(
             "the test message was not received within {} s",
-            PROBE.as_secs()
+            PROBE_TIMEOUT.as_secs()
         ),
     }
     tracing::info!("the test message was received");
@@ -129,7 +129,7 @@ async fn probe(jid: &str, bridge: &Bridge, receiver: &mut Receiver) -> anyhow::R
 }
 
 /// The longest wait for the message. A new cluster has to start first.
-const PROBE: Duration = Duration::from_secs(120);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(120);
 
 fn cancel_on_signal(shutdown: CancellationToken) -> anyhow::Result<impl Future<Output = ()>> {
     let mut terminate = signal(SignalKind::terminate()).context("SIGTERM")?;

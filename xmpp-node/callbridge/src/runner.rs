@@ -1,7 +1,7 @@
 //! Runs the bridge of this process, and restarts it when the settings change.
 //!
 //! One bridge runs at a time. Without a form, an invalid configuration ends the process. With one,
-//! the process waits for new settings, and also tries again every [`RETRY`].
+//! the process waits for new settings, and also tries again every [`RETRY_INTERVAL`].
 
 use std::net::SocketAddr;
 use std::time::{Duration, SystemTime};
@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use crate::arguments::Arguments;
 
 /// Time between two attempts with the same invalid settings.
-const RETRY: Duration = Duration::from_secs(5);
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The state for the web page.
 #[derive(Clone, Debug, Default)]
@@ -101,7 +101,7 @@ impl Runner {
                         _ = changed.changed() => (),
                         () = shutdown.cancelled() => (),
                         // The cause may disappear by itself, such as a used port or a missing file.
-                        () = sleep(RETRY) => (),
+                        () = sleep(RETRY_INTERVAL) => (),
                     }
                 }
             }

@@ -223,7 +223,7 @@ async fn accept(listener: TcpListener, settings: Arc<Settings>, arrived: mpsc::S
                 Ok(local) => local,
                 Err(error) => return tracing::warn!(%error, "rejected the local component"),
             };
-            match tokio::time::timeout(TURN, turn.acquire_owned()).await {
+            match tokio::time::timeout(TURN_TIMEOUT, turn.acquire_owned()).await {
                 // Sending fails only when the side-car stops.
                 Ok(Ok(turn)) => drop(arrived.send(Arrival { local, _turn: turn }).await),
                 _ => {
@@ -257,6 +257,6 @@ fn token() -> String {
 /// The most local connections that are not authenticated yet.
 const MAX_UNAUTHENTICATED: usize = 16;
 /// How long a component waits for the end of the previous one.
-const TURN: Duration = Duration::from_secs(1);
+const TURN_TIMEOUT: Duration = Duration::from_secs(1);
 /// Pause after a failed accept, for example without free file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);

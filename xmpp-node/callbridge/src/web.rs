@@ -140,7 +140,7 @@ async fn events(
             tokio::select! {
                 () = changed => (),
                 _ = running.changed() => (),
-                () = tokio::time::sleep(PERIOD) => (),
+                () = tokio::time::sleep(UPDATE_INTERVAL) => (),
             }
         }
     });
@@ -148,4 +148,4 @@ async fn events(
 }
 
 /// Interval for updating durations.
-const PERIOD: Duration = Duration::from_secs(1);
+const UPDATE_INTERVAL: Duration = Duration::from_secs(1);

@@ -7,15 +7,15 @@ use std::time::Duration;
 
 use tokio::time::{Instant, interval_at};
 
-/// Time until the first message; the next ones follow every [`PERIOD`].
-const QUIET: Duration = Duration::from_secs(1);
+/// Time until the first message; the next ones follow every [`MESSAGE_INTERVAL`].
+const FIRST_MESSAGE_DELAY: Duration = Duration::from_secs(1);
 /// Time between two messages.
-const PERIOD: Duration = Duration::from_secs(5);
+const MESSAGE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Waits for `work`, and prints `what` at intervals if it takes long.
 pub async fn with_wait_notice<T>(what: &str, work: impl Future<Output = T>) -> T {
     let began = Instant::now();
-    let mut ticks = interval_at(began + QUIET, PERIOD);
+    let mut ticks = interval_at(began + FIRST_MESSAGE_DELAY, MESSAGE_INTERVAL);
     let mut work = std::pin::pin!(work);
     loop {
         tokio::select! {

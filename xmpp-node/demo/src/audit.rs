@@ -49,7 +49,7 @@ pub async fn audit(
         if found.is_empty() || Instant::now() >= deadline {
             return found;
         }
-        sleep(POLL).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -133,7 +133,7 @@ const fn settled_sums(ledger: &Ledger) -> [u64; 5] {
 /// How long the last confirmations may take to reach every node.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-const POLL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 #[cfg(test)]
 mod tests {

@@ -146,7 +146,7 @@ impl Cluster {
             "{} is initialized as cluster {id}",
             self.sites[0].name
         ));
-        self.whole(FORM).await?;
+        self.whole(FORMATION_TIMEOUT).await?;
         progress("all nodes have joined and caught up");
         for name in self.plan.bridges.iter().chain(&self.plan.spares) {
             let name = name.clone();
@@ -248,19 +248,19 @@ impl Cluster {
     }
 
     async fn answering(&self, node: usize) -> Result<(), DemoError> {
-        let deadline = Instant::now() + FORM;
+        let deadline = Instant::now() + FORMATION_TIMEOUT;
         while let Err(error) = self.client(node).status().await {
             self.all_alive()?;
             if Instant::now() >= deadline {
                 let process = self.process(node);
                 return Err(DemoError::Late {
                     what: format!("{} did not answer", self.sites[node].name),
-                    seconds: FORM.as_secs(),
+                    seconds: FORMATION_TIMEOUT.as_secs(),
                     reason: error.to_string(),
                     tail: process.map_or_else(String::new, |process| process.tail()),
                 });
             }
-            sleep(POLL).await;
+            sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }
@@ -300,10 +300,10 @@ impl Cluster {
 
 /// The longest wait for a whole cluster. It takes seconds on an idle machine, but much longer
 /// beside a build.
-const FORM: Duration = Duration::from_secs(60);
+const FORMATION_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Pause between two checks of an awaited state.
-const POLL: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A node that does not answer for this long counts as silent.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);

@@ -55,7 +55,7 @@ impl DnsServer {
         let udp = UdpSocket::bind(address).await.map_err(fault)?;
         let mut server = Server::new(catalog);
         server.register_socket(udp);
-        server.register_listener(tcp, IDLE, MAX_RESPONSES);
+        server.register_listener(tcp, IDLE_TIMEOUT, MAX_RESPONSES);
         Ok(Self {
             address,
             _server: server,
@@ -134,7 +134,7 @@ const TTL: u32 = 86_400;
 const SERIAL: u32 = 1;
 
 /// An idle TCP connection is closed after this time.
-const IDLE: Duration = Duration::from_secs(5);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The most simultaneous answers on one TCP connection.
 const MAX_RESPONSES: usize = 128;

@@ -104,7 +104,7 @@ impl Faults {
     pub fn step(&mut self, now: Duration, cluster_state: &ClusterState<'_>) -> Option<Step> {
         for (node, ended) in cluster_state.ended.iter().enumerate() {
             if *ended && self.down[node].is_none() {
-                self.down[node] = Some(now + AWAY);
+                self.down[node] = Some(now + RESTART_DELAY);
                 self.postpone(now);
                 return Some(Step::Ended(node));
             }
@@ -129,12 +129,12 @@ impl Faults {
                 self.returning = None;
                 Some(Step::Recovered(node, now.saturating_sub(since)))
             }
-            (Some((node, since)), Some(reason)) if now.saturating_sub(since) > RECOVERY => {
+            (Some((node, since)), Some(reason)) if now.saturating_sub(since) > RECOVERY_TIMEOUT => {
                 Some(Step::Stuck(node, reason))
             }
             (None, None) if self.next.is_some_and(|next| next <= now) => {
                 let node = self.choose(*cluster_state.whole.as_ref().ok()?, cluster_state.draw)?;
-                self.down[node] = Some(now + AWAY);
+                self.down[node] = Some(now + RESTART_DELAY);
                 self.postpone(now);
                 Some(Step::Kill(node))
             }
@@ -175,10 +175,10 @@ impl Faults {
 pub const ROUNDS: usize = 3;
 
 /// Time from the end of a node to its restart.
-pub const AWAY: Duration = Duration::from_secs(2);
+pub const RESTART_DELAY: Duration = Duration::from_secs(2);
 
 /// The longest time that the cluster may take to recover after a restart.
-pub const RECOVERY: Duration = Duration::from_secs(60);
+pub const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[cfg(test)]
 mod tests {

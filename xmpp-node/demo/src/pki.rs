@@ -79,7 +79,7 @@ impl Pki {
     pub fn issue_component(&self, names: &[String], ips: &[IpAddr]) -> Result<(), DemoError> {
         let issued = self
             .public
-            .issue_server(names, ips, Timestamp::now(), DAYS)?;
+            .issue_server(names, ips, Timestamp::now(), VALIDITY_DAYS)?;
         self.write("component", &issued)
     }
 
@@ -89,14 +89,16 @@ impl Pki {
     /// # Errors
     /// [`DemoError::Certificate`].
     pub fn issue_domain(&self, name: &str) -> Result<[String; 2], DemoError> {
-        let issued = self
-            .public
-            .issue_server(&[name.to_owned()], &[], Timestamp::now(), DAYS)?;
+        let issued =
+            self.public
+                .issue_server(&[name.to_owned()], &[], Timestamp::now(), VALIDITY_DAYS)?;
         Ok([issued.certificate, issued.key])
     }
 
     fn issue_internal(&self, name: &str, identity: &PeerIdentity) -> Result<PeerFiles, DemoError> {
-        let issued = self.internal.issue_role(identity, Timestamp::now(), DAYS)?;
+        let issued = self
+            .internal
+            .issue_role(identity, Timestamp::now(), VALIDITY_DAYS)?;
         self.write(name, &issued)?;
         Ok(PeerFiles {
             certificate: self.path(&format!("{name}.crt")),
@@ -135,12 +137,12 @@ pub(super) fn write_private(path: &Path, content: &str) -> Result<(), DemoError>
 }
 
 fn authority(name: &str) -> Result<Authority, DemoError> {
-    let made = Authority::create(name, Timestamp::now(), DAYS)?;
+    let made = Authority::create(name, Timestamp::now(), VALIDITY_DAYS)?;
     Ok(Authority::load(&made)?)
 }
 
 /// The days for which certificates are valid, which is longer than any demo runs.
-const DAYS: i64 = 365;
+const VALIDITY_DAYS: i64 = 365;
 
 #[cfg(test)]
 mod tests {

@@ -15,7 +15,7 @@ use xmpp_node_api::status::{BridgeState, NodeStatus};
 
 use super::cluster::{Cluster, Plan};
 use super::error::DemoError;
-use super::faults::{AWAY, ClusterState, Fault, Faults, RECOVERY, Step};
+use super::faults::{ClusterState, Fault, Faults, RECOVERY_TIMEOUT, RESTART_DELAY, Step};
 use super::report::Report;
 use super::settled::{leader, settled};
 use super::traffic::{Run, explain};
@@ -79,7 +79,7 @@ pub async fn run(
         .bridges
         .iter()
         .map(|name| cluster.bridge_config(name));
-    let registering = Run::register(configs.collect(), REGISTER);
+    let registering = Run::register(configs.collect(), REGISTER_TIMEOUT);
     let run = tokio::select! {
         registered = registering => registered?,
         () = stop.cancelled() => return Err(DemoError::Interrupted),
@@ -151,7 +151,7 @@ impl Scenario {
                 () = stop.cancelled() => break,
                 () = cluster.any_ended() => {}
                 _ = self.statuses.changed() => {}
-                () = sleep(TICK) => {}
+                () = sleep(TICK_INTERVAL) => {}
             }
         }
         Ok(())
@@ -204,7 +204,7 @@ impl Scenario {
                     }
                     Some(newer) => {
                         let back = self.killed as usize / self.cluster.sites().len() % 2 == 1;
-                        self.cluster.terminate(node, SHUTDOWN).await;
+                        self.cluster.terminate(node, SHUTDOWN_TIMEOUT).await;
                         let older = &self.options.plan.binary;
                         self.cluster
                             .change_binary(node, if back { older } else { newer });
@@ -219,7 +219,7 @@ impl Scenario {
                 self.run.fault();
                 let status = self.cluster.ended_from_outside(node)?;
                 let name = name(node);
-                let away = AWAY.as_secs();
+                let away = RESTART_DELAY.as_secs();
                 view.say(&format!(
                     "[{at:>5.1} s] {name} was terminated externally ({status}), restarting in {away} s"
                 ));
@@ -240,7 +240,7 @@ impl Scenario {
                         "the cluster did not become healthy after the restart of {}",
                         name(node)
                     ),
-                    seconds: RECOVERY.as_secs(),
+                    seconds: RECOVERY_TIMEOUT.as_secs(),
                     reason,
                     tail: tail.unwrap_or_default(),
                 });
@@ -309,17 +309,17 @@ fn watch_statuses(cluster: &Arc<Cluster>) -> (DropGuard, watch::Receiver<Vec<Opt
             if sender.send(statuses).is_err() {
                 return;
             }
-            sleep(TICK).await;
+            sleep(TICK_INTERVAL).await;
         }
     }));
     (end.drop_guard(), receiver)
 }
 
 /// Pause between two checks.
-const TICK: Duration = Duration::from_millis(100);
+const TICK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The longest time that nodes may take to stop; a little more than `timing.stop_timeout`.
-const SHUTDOWN: Duration = Duration::from_secs(12);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(12);
 
 /// The longest time that the bridges may take to register.
-const REGISTER: Duration = Duration::from_secs(30);
+const REGISTER_TIMEOUT: Duration = Duration::from_secs(30);

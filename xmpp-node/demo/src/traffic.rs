@@ -4,7 +4,7 @@
 //! Every bridge sends to its partners in turn, by default to all others, so that all ordered pairs
 //! carry the same load. Each bridge has one task that submits, which keeps the numbers in order,
 //! and one that receives. The submitting task waits while the window of its bridge is full, and
-//! catches up with at most [`ARREARS`] of its schedule afterwards.
+//! catches up with at most [`MAX_ARREARS`] of its schedule afterwards.
 
 mod tasks;
 
@@ -242,11 +242,11 @@ impl Run {
         inner.deliveries.lock().close(inner.now());
         let deadline = Instant::now() + time_limit;
         while inner.deliveries.lock().open() > 0 && Instant::now() < deadline {
-            sleep(POLL).await;
+            sleep(POLL_INTERVAL).await;
         }
         // The wait for duplicates is no part of a gap.
         inner.deliveries.lock().finish(inner.now());
-        sleep(QUIET).await;
+        sleep(QUIET_PERIOD).await;
         inner.deliveries.lock().totals()
     }
 
@@ -300,10 +300,10 @@ pub fn explain(status: &Status) -> String {
     }
 }
 
-const POLL: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// How long to wait for duplicates after the last message has arrived.
-const QUIET: Duration = Duration::from_millis(300);
+const QUIET_PERIOD: Duration = Duration::from_millis(300);
 
 /// The largest delay that a sender makes up for.
-pub const ARREARS: Duration = Duration::from_millis(100);
+pub const MAX_ARREARS: Duration = Duration::from_millis(100);

@@ -92,7 +92,11 @@ impl View {
 
     /// Shows the state. Calls that come too soon after the last display do nothing.
     pub fn show(&mut self, picture: &Picture) {
-        let pause = if self.live { REDRAW } else { LINE_EVERY };
+        let pause = if self.live {
+            REDRAW_INTERVAL
+        } else {
+            LINE_INTERVAL
+        };
         let due = self
             .shown
             .is_none_or(|shown| picture.elapsed >= shown + pause);
@@ -271,9 +275,9 @@ const CUT: &str = "\x1b[?7l";
 /// Makes the terminal wrap lines again.
 const FOLD: &str = "\x1b[?7h";
 
-const REDRAW: Duration = Duration::from_millis(250);
+const REDRAW_INTERVAL: Duration = Duration::from_millis(250);
 
-const LINE_EVERY: Duration = Duration::from_secs(5);
+const LINE_INTERVAL: Duration = Duration::from_secs(5);
 
 #[cfg(test)]
 mod tests {

@@ -49,7 +49,7 @@ const MAX_PORTS_AT_ONCE: usize = 64;
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time after which an election or a pause of a busy machine should be over, so that the state
 /// counts as a fault.
-const SETTLING: Duration = Duration::from_secs(2);
+const SETTLING_TIME: Duration = Duration::from_secs(2);
 /// Time between two requests meanwhile.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -213,7 +213,7 @@ async fn ask_again(scope: &Scope, facts: &mut Facts) {
 }
 
 /// Asks a node for its status. If it is a member that is not ready, repeats this for at most
-/// [`SETTLING`].
+/// [`SETTLING_TIME`].
 async fn ask(endpoint: Endpoint, named: bool) -> Node {
     let began = Instant::now();
     loop {
@@ -221,7 +221,7 @@ async fn ask(endpoint: Endpoint, named: bool) -> Node {
         let unsettled = |status: &NodeStatus| {
             status.cluster_id.is_some() && !status.ready.ok && !status.draining
         };
-        if !node.reported.as_ref().is_ok_and(unsettled) || began.elapsed() >= SETTLING {
+        if !node.reported.as_ref().is_ok_and(unsettled) || began.elapsed() >= SETTLING_TIME {
             return node;
         }
         sleep(POLL_INTERVAL).await;

@@ -1,8 +1,9 @@
 //! How long the session of a client waits to be resumed (XEP-0198).
 //!
 //! A client cannot know that its node has lost power until its own ping fails, which takes some
-//! clients five minutes. So with the default settings, a session waits for [`AFTER_NODE_FAILURE`]
-//! if its node fails, and for the usual time if its stream ends on a healthy node.
+//! clients five minutes. So with the default settings, a session waits for
+//! [`SECONDS_AFTER_NODE_FAILURE`] if its node fails, and for the usual time if its stream ends on a
+//! healthy node.
 //!
 //! A node that fails can propose nothing. So a session has the long time for as long as it has a
 //! stream, and a healthy node sets the usual time just before it detaches the session. The time is
@@ -24,8 +25,8 @@ use xmpp_core::router::{Router, SessionId};
 use xmpp_node_api::config::{Clients, Timing};
 
 /// The seconds that a session waits after its node has failed.
-const AFTER_NODE_FAILURE: u32 = sleep::DEFAULT_DETACH_SECONDS;
-const LONG_TIMEOUT: Duration = Duration::from_secs(AFTER_NODE_FAILURE as u64 - 1);
+const SECONDS_AFTER_NODE_FAILURE: u32 = sleep::DEFAULT_DETACH_SECONDS;
+const LONG_TIMEOUT: Duration = Duration::from_secs(SECONDS_AFTER_NODE_FAILURE as u64 - 1);
 /// With a longer time, participants who left while their node failed would stay in their
 /// conferences.
 const JITSI_TIMEOUT: Duration = Duration::from_secs(60);
@@ -58,7 +59,7 @@ impl DetachTimes {
             min: timing.quorum_grace,
             max: times.detach_max,
             extends: is_default(clients, timing) && allows_long,
-            after_failure: AFTER_NODE_FAILURE,
+            after_failure: SECONDS_AFTER_NODE_FAILURE,
         }
     }
 
@@ -107,7 +108,7 @@ impl DetachTimes {
         });
         let seconds = asked.max(self.min).as_millis().div_ceil(1000);
         match u32::try_from(seconds).unwrap_or(u32::MAX) {
-            AFTER_NODE_FAILURE => AFTER_NODE_FAILURE - 1,
+            SECONDS_AFTER_NODE_FAILURE => SECONDS_AFTER_NODE_FAILURE - 1,
             seconds => seconds,
         }
     }
@@ -137,8 +138,8 @@ impl DetachTimes {
     /// whatever time it has asked for.
     pub fn left(&self, attached: u32, can_sleep: bool) -> u32 {
         let is_long = self.extends && self.usual == LONG_TIMEOUT;
-        if is_long && (can_sleep || attached == AFTER_NODE_FAILURE) {
-            AFTER_NODE_FAILURE
+        if is_long && (can_sleep || attached == SECONDS_AFTER_NODE_FAILURE) {
+            SECONDS_AFTER_NODE_FAILURE
         } else {
             self.detached(attached)
         }
@@ -147,7 +148,7 @@ impl DetachTimes {
     /// The time of a session whose stream ends while this node is healthy. A client can rely on it,
     /// so `<enabled/>` announces it.
     pub fn detached(&self, attached: u32) -> u32 {
-        if attached == AFTER_NODE_FAILURE || attached == self.after_failure {
+        if attached == SECONDS_AFTER_NODE_FAILURE || attached == self.after_failure {
             self.granted(None)
         } else {
             attached
@@ -176,7 +177,7 @@ pub(crate) fn too_large_to_wait(
     }
     let waiting = detached.iter().copied().filter_map(|key @ (id, _)| {
         let session = router.session(id)?;
-        (session.detach_seconds == AFTER_NODE_FAILURE).then(|| (key, session.queue.cost()))
+        (session.detach_seconds == SECONDS_AFTER_NODE_FAILURE).then(|| (key, session.queue.cost()))
     });
     let waiting: Vec<_> = waiting.collect();
     let held: u64 = waiting.iter().map(|(_, bytes)| bytes).sum();
@@ -192,7 +193,7 @@ pub(crate) fn too_large_to_wait(
 mod tests {
     use super::*;
 
-    const LONG: u32 = AFTER_NODE_FAILURE;
+    const LONG: u32 = SECONDS_AFTER_NODE_FAILURE;
 
     /// The times of a node with `timing.detach_timeout`, `clients.detach_timeout` and
     /// `clients.detach_timeout_max`.

@@ -152,11 +152,11 @@ impl Meter {
     }
 
     /// Lets the recorded times decay, and forgets idle senders. It does so at most once in
-    /// [`SWEEP`].
+    /// [`SWEEP_INTERVAL`].
     pub(crate) fn sweep(&self, now: Instant) {
         let mut accounts = self.accounts.lock();
         let passed = now - accounts.swept;
-        if passed < SWEEP {
+        if passed < SWEEP_INTERVAL {
             return;
         }
         accounts.swept = now;
@@ -220,4 +220,4 @@ fn class_of(router: &Router, sender: &str) -> Class {
 /// The account of all messages without a session.
 const APPLICATIONS: &str = "(applications)";
 const HALF_LIFE: Duration = Duration::from_secs(300);
-const SWEEP: Duration = Duration::from_secs(30);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(30);

@@ -90,7 +90,7 @@ pub use server::MAX_HANDSHAKES;
 pub use service::{MAX_REQUESTS, MAX_STREAMS, Service, StreamEnds};
 pub use settings::Settings;
 pub use socket::Listener;
-pub(crate) use stalls::{MEMORY as STALL_MEMORY, STALL};
+pub(crate) use stalls::{STALL_LIFETIME as STALL_MEMORY, STALL_THRESHOLD};
 pub use stream::{FIRST_STREAM_KIND, STREAM_WINDOW, StreamReceiver, StreamSender};
 pub use xmpp_base::security::tls::ENROLMENT;
 

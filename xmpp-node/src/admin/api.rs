@@ -216,7 +216,7 @@ impl Api {
     async fn closing(&self) {
         let mut stream_gate = self.node.streams.stream_gate.subscribe();
         let _ = stream_gate.wait_for(|it| *it == StreamGate::Shut).await;
-        sleep(LAST_CHANCE).await;
+        sleep(LAST_CHANCE_TIMEOUT).await;
     }
 }
 
@@ -226,5 +226,5 @@ const TRAFFIC: [&str; 3] = ["send_message", "publish_item", "read_events"];
 /// Long enough for an election.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a request can still succeed after the node has stopped serving.
-const LAST_CHANCE: Duration = Duration::from_secs(1);
+const LAST_CHANCE_TIMEOUT: Duration = Duration::from_secs(1);
 const OPENAPI: &str = include_str!("../../../docs/application-openapi.json");

@@ -3,7 +3,7 @@
 //!
 //! | Claim | |
 //! |---|---|
-//! | `exp`, `nbf` | the time in which the token is valid, with [`LEEWAY`] for clocks that differ |
+//! | `exp`, `nbf` | the time in which the token is valid, with [`MAX_CLOCK_SKEW`] for clocks that differ |
 //! | `aud`, `iss` | must be among those that the settings list, if they list any |
 //! | `room` | the only room that the client may join, also as Jitsi Meet spells it, or `*` |
 //! | `context.user`, `context.group` | who the client is, as others in the room see it; ignored if it is no object |
@@ -47,7 +47,7 @@ const MAX_ISSUED_BYTES: usize = 16 << 10;
 /// The most bytes of the element that says who a client is.
 const MAX_IDENTITY_BYTES: usize = 4 << 10;
 /// How much the clocks of two hosts may differ.
-const LEEWAY: Duration = Duration::from_secs(30);
+const MAX_CLOCK_SKEW: Duration = Duration::from_secs(30);
 
 /// The most features that are read, and the most bytes of the name of one.
 const MAX_FEATURES: usize = 64;
@@ -301,7 +301,7 @@ impl Tokens {
         let claims = token.verified(&keys, self.algorithm.as_deref())?;
         let now = now.duration_since(SystemTime::UNIX_EPOCH);
         let now = now.unwrap_or_default().as_secs_f64();
-        let leeway = LEEWAY.as_secs_f64();
+        let leeway = MAX_CLOCK_SKEW.as_secs_f64();
         // JavaScript writes `null` for a time that it could not compute. That must not count as no
         // time at all.
         let time = |name, fault| {

@@ -1,9 +1,9 @@
 //! Lets logins outlast a short outage of the server that checks them: a directory or a key server.
 //!
 //! Bounds: a login begins no further attempt after [`RETRY_TIMEOUT`]. While the server fails, all
-//! logins together repeat one attempt in each [`STEP`]. Only [`MAX_WAITING_LOGINS`] of them take
-//! longer than a step, because each keeps a permit of `limits.unauthenticated` from the users of
-//! other domains.
+//! logins together repeat one attempt in each [`RETRY_INTERVAL`]. Only [`MAX_WAITING_LOGINS`] of
+//! them take longer than a step, because each keeps a permit of `limits.unauthenticated` from the
+//! users of other domains.
 
 use std::future::pending;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -69,20 +69,20 @@ impl Outage {
     }
 
     async fn pause(&self, is_failing: impl Fn() -> bool) {
-        sleep(STEP).await;
+        sleep(RETRY_INTERVAL).await;
 
         let _turn = self.turn.lock().await;
         if is_failing() {
-            sleep(STEP).await;
+            sleep(RETRY_INTERVAL).await;
         }
     }
 
     /// Returns if a login has to wait, and too many others do. The first step is free, for
     /// logins that need no answer of the server, or find that it is back.
     async fn crowded_out(&self, has_to_wait: impl Fn() -> bool) {
-        sleep(STEP).await;
+        sleep(RETRY_INTERVAL).await;
         while !has_to_wait() {
-            sleep(STEP).await;
+            sleep(RETRY_INTERVAL).await;
         }
 
         if let Ok(_permit) = self.waiting.try_acquire() {
@@ -93,7 +93,7 @@ impl Outage {
 
 /// Shorter than apps wait for the answer to a login.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(5);
-const STEP: Duration = Duration::from_millis(500);
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 const MAX_WAITING_LOGINS: usize = 32;
 
 #[cfg(test)]
@@ -106,7 +106,10 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_crowd_neither_floods_a_failing_server_nor_waits_in_full() {
-        for (outage, admitted) in [(2 * STEP, MAX_WAITING_LOGINS), (2 * RETRY_TIMEOUT, 0)] {
+        for (outage, admitted) in [
+            (2 * RETRY_INTERVAL, MAX_WAITING_LOGINS),
+            (2 * RETRY_TIMEOUT, 0),
+        ] {
             let server = Outage::default();
             let began = Instant::now();
             let is_failing = || began.elapsed() < outage;
@@ -121,7 +124,7 @@ mod tests {
 
             assert_eq!(ended.iter().filter(|it| it.0.is_some()).count(), admitted);
             assert_eq!(
-                ended.iter().filter(|it| it.1 > STEP).count(),
+                ended.iter().filter(|it| it.1 > RETRY_INTERVAL).count(),
                 MAX_WAITING_LOGINS
             );
             assert!(began.elapsed() <= RETRY_TIMEOUT);

@@ -15,7 +15,7 @@ use super::Outgoing;
 const PEER_CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// After the node's closing tag, a stream is read until the peer has sent no stanza for this long.
-pub(crate) const LINGER: Duration = Duration::from_secs(2);
+pub(crate) const LINGER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Writes the rest, sends `close_notify`, and reads until the peer closes too.
 pub(crate) async fn close<R, W>(

@@ -292,7 +292,7 @@ impl PolledStream {
             self.close(StreamCondition::ConnectionTimeout);
         }
         let times = [negotiation, paced, requests].into_iter().flatten();
-        times.fold(Instant::now() + bosh::INACTIVITY, Instant::min)
+        times.fold(Instant::now() + bosh::INACTIVITY_TIMEOUT, Instant::min)
     }
 
     /// Gives the session up, and returns the outcome of all requests that are still open.

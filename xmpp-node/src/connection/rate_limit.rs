@@ -15,7 +15,7 @@ use xmpp_base::runtime::token_bucket::TokenBucket;
 use xmpp_core::router::BridgeLimits;
 
 /// How far a stream may be ahead of its rate.
-const BURST: Duration = Duration::from_secs(1);
+const BURST_WINDOW: Duration = Duration::from_secs(1);
 /// The shortest wait: a shorter one is not worth a timer.
 const MIN_WAIT: Duration = Duration::from_millis(1);
 
@@ -109,7 +109,7 @@ impl RateLimit {
     pub(crate) fn waits_until(&mut self, now: Instant) -> Option<Instant> {
         self.at = now;
 
-        let wait = |bucket: &TokenBucket| bucket.wait(Duration::ZERO, BURST, now);
+        let wait = |bucket: &TokenBucket| bucket.wait(Duration::ZERO, BURST_WINDOW, now);
         let wait = wait(&self.stanzas).max(wait(&self.bytes));
         (!wait.is_zero()).then(|| now + wait.max(MIN_WAIT))
     }

@@ -10,7 +10,7 @@
 //!
 //! All peers of a floating address wait for the last stream, so a client gets less time than a
 //! bridge, unless its messages wait for an approval hook. Those that the hook cannot judge within
-//! [`JUDGING`] are refused, and their errors are written in the first step.
+//! [`MAX_HOOK_TIMEOUT`] are refused, and their errors are written in the first step.
 
 use std::time::Duration;
 
@@ -20,16 +20,16 @@ use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::modules::applications::approval::hook_for;
 
 use super::session::ServedSession;
-use super::{Connection, LINGER, receive};
+use super::{Connection, LINGER_TIMEOUT, receive};
 
 /// The backlog is read when no input arrives for this long.
-const PAUSE: Duration = Duration::from_millis(2);
-/// The time for the backlog of a bridge. With [`LINGER`], it fits into the default
+const QUIET_PERIOD: Duration = Duration::from_millis(2);
+/// The time for the backlog of a bridge. With [`LINGER_TIMEOUT`], it fits into the default
 /// `timing.stop_timeout`.
-const BRIDGE_BACKLOG: Duration = Duration::from_secs(6);
-const CLIENT_BACKLOG: Duration = Duration::from_secs(1);
-/// The longest timeout of a hook. It leaves a second of [`BRIDGE_BACKLOG`] for the errors.
-const JUDGING: Duration = Duration::from_secs(5);
+const BRIDGE_BACKLOG_TIMEOUT: Duration = Duration::from_secs(6);
+const CLIENT_BACKLOG_TIMEOUT: Duration = Duration::from_secs(1);
+/// The longest timeout of a hook. It leaves a second of [`BRIDGE_BACKLOG_TIMEOUT`] for the errors.
+const MAX_HOOK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How far the stop of a stream has come.
 #[derive(Debug, Clone, Copy)]
@@ -45,7 +45,7 @@ impl Stop {
     pub(super) fn deadline(&self) -> Instant {
         match self.heard_at {
             None => self.close_by,
-            Some(heard_at) => heard_at.min(self.close_by) + LINGER,
+            Some(heard_at) => heard_at.min(self.close_by) + LINGER_TIMEOUT,
         }
     }
 
@@ -70,11 +70,12 @@ impl Connection {
                 let timeout = hook_for(&router, &bound.name).map(|(_, hook)| hook.timeout());
                 drop(router);
                 let time = match bound.name.local() {
-                    Some(_) if timeout.is_none() => CLIENT_BACKLOG,
-                    _ => BRIDGE_BACKLOG,
+                    Some(_) if timeout.is_none() => CLIENT_BACKLOG_TIMEOUT,
+                    _ => BRIDGE_BACKLOG_TIMEOUT,
                 };
                 bound.is_stopping = true;
-                bound.judges_until = timeout.map(|it| Instant::now() + JUDGING.saturating_sub(it));
+                bound.judges_until =
+                    timeout.map(|it| Instant::now() + MAX_HOOK_TIMEOUT.saturating_sub(it));
                 self.stop = Some(Stop {
                     close_by: Instant::now() + time,
                     heard_at: None,
@@ -102,7 +103,7 @@ impl Connection {
     /// Reads a part of the backlog, or begins to linger if there is none. Returns false if the
     /// connection has ended.
     pub(super) async fn read_backlog(&mut self, reader: &mut (impl AsyncRead + Unpin)) -> bool {
-        match timeout(PAUSE, receive(reader, &mut self.framer)).await {
+        match timeout(QUIET_PERIOD, receive(reader, &mut self.framer)).await {
             Ok(Ok(0) | Err(_)) => return false,
             Ok(Ok(_)) => self.heard(),
             Err(_) => self.linger(),

@@ -47,7 +47,7 @@ pub(crate) use self::senders::Capacity;
 use self::senders::Eviction;
 pub(super) use self::senders::Senders;
 use super::Federation;
-use crate::connection::{self, LINGER, Outgoing, StreamGate};
+use crate::connection::{self, LINGER_TIMEOUT, Outgoing, StreamGate};
 
 /// Prosody and ejabberd pass on stanzas of this size: twice their limit for clients, because
 /// servers add to stanzas.
@@ -57,7 +57,7 @@ const START_TAG_BYTES: usize = 64 << 10;
 /// The task stops reading from a peer that leaves this many bytes of answers unread.
 const MAX_UNREAD_BYTES: usize = 64 << 10;
 /// A stream without a stanza is closed after this time. Prosody never closes one itself.
-const IDLE: Duration = Duration::from_secs(1800);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(1800);
 /// How long the end of a stream waits for the acceptance of its stanzas, and then for the peer.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -130,7 +130,7 @@ fn machine(federation: &Federation, is_secure: bool) -> Option<IncomingStream> {
     let settings = Settings {
         is_secure,
         max_stanza_bytes: accepted_bytes(federation),
-        idle_seconds: IDLE.as_secs(),
+        idle_seconds: IDLE_TIMEOUT.as_secs(),
         secret: federation.dialback()?,
     };
     Some(IncomingStream::new(settings, connection::stream_id().ok()?))
@@ -288,8 +288,10 @@ impl Stream {
         let now = Instant::now();
         self.last_stanza = Some(now);
         match (self.closed_at, self.stops_since) {
-            (None, _) => self.ends_at = now + IDLE,
-            (Some(_), Some(since)) => self.ends_at = (now + LINGER).min(since + stopping::LONGEST),
+            (None, _) => self.ends_at = now + IDLE_TIMEOUT,
+            (Some(_), Some(since)) => {
+                self.ends_at = (now + LINGER_TIMEOUT).min(since + stopping::MAX_READING_TIME)
+            }
             // A peer that is evicted must not keep its place by sending.
             (Some(_), None) => {}
         }
@@ -350,7 +352,7 @@ impl Stream {
                     self.framer
                         .allow_stanzas_of(readable_bytes(&self.peer.federation));
                     if self.unauthenticated.take().is_some() {
-                        self.ends_at = Instant::now() + IDLE;
+                        self.ends_at = Instant::now() + IDLE_TIMEOUT;
                     }
                 }
                 Action::Dropped(cause) => {
@@ -386,7 +388,7 @@ impl Stream {
         if self.closed_at.is_none() {
             let now = Instant::now();
             self.closed_at = Some(now);
-            self.ends_at = now + LINGER;
+            self.ends_at = now + LINGER_TIMEOUT;
             self.input(Input::Close(error));
         }
     }

@@ -28,7 +28,7 @@ use super::Node;
 use crate::auth::domains::Domains;
 
 /// The minimum interval between checks for changed settings.
-const PERIOD: Duration = Duration::from_millis(500);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A task that runs as long as its key stays the same.
 type Kept<K> = Option<(K, AbortOnDropHandle<()>)>;
@@ -56,7 +56,7 @@ impl Node {
             });
             let key = enabled.filter(|_| leads).map(|it| (it.1, now.term));
             keep(&mut ordering, key, |_| orders::run(Arc::clone(&self)));
-            ticks::next(PERIOD).await;
+            ticks::next(CHECK_INTERVAL).await;
             // The senders live as long as the node.
             tokio::select! {
                 _ = applied.changed() => {}

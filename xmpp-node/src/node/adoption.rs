@@ -34,7 +34,7 @@ pub(crate) async fn run(node: Arc<Node>) {
                 }
             }
         }
-        ticks::next(PERIOD).await;
+        ticks::next(CHECK_INTERVAL).await;
     }
 }
 
@@ -61,4 +61,4 @@ fn awaiting(node: &Node) -> Vec<String> {
         .collect()
 }
 
-const PERIOD: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);

@@ -17,7 +17,7 @@ use super::Node;
 /// Kind of the request between nodes. Members of 0.7.0 ignore it.
 pub(crate) const LEAVE: u8 = 36;
 /// The time for the rest of a stop, besides `timing.stop_timeout`.
-const MARGIN: Duration = Duration::from_secs(10);
+const STOP_MARGIN: Duration = Duration::from_secs(10);
 
 /// When each mark ends.
 #[derive(Debug, Default)]
@@ -29,7 +29,7 @@ pub(super) struct Marks {
 impl Node {
     /// The node goes on serving.
     pub(crate) fn mark_stopping(&self, time: Duration) {
-        *self.marks.stop.lock() = Some(Instant::now() + time + MARGIN);
+        *self.marks.stop.lock() = Some(Instant::now() + time + STOP_MARGIN);
     }
 
     pub(crate) fn is_departing(&self) -> bool {

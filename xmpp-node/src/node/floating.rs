@@ -19,8 +19,8 @@ use super::Node;
 use crate::connection::StreamGate;
 
 /// How long a stopping node waits for keepalived, which needs about a second.
-const RELEASE: Duration = Duration::from_secs(3);
-const RELEASE_POLL: Duration = Duration::from_millis(50);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(3);
+const RELEASE_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// keepalived counts as stopped after this many seconds without a check.
 const UNCHECKED_SECONDS: u64 = 5;
 
@@ -82,10 +82,10 @@ impl Node {
 
         let released = async {
             while !held(addresses).is_empty() {
-                sleep(RELEASE_POLL).await;
+                sleep(RELEASE_POLL_INTERVAL).await;
             }
         };
-        if timeout(RELEASE, released).await.is_err() {
+        if timeout(RELEASE_TIMEOUT, released).await.is_err() {
             warn!("the node stops, but its host still holds a floating address; check keepalived");
         }
     }

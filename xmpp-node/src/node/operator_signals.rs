@@ -64,7 +64,7 @@ impl Node {
                 self.streams.hold.send_replace(holds);
                 info!(holds, "the operator has changed the hold on logins");
             }
-            ticks::next(PERIOD).await;
+            ticks::next(CHECK_INTERVAL).await;
         }
     }
 
@@ -88,4 +88,4 @@ impl Node {
 
 /// The file in the node's directory with the name of the last joint start that it has completed.
 const COMPLETED_START: &str = "joint-start";
-const PERIOD: Duration = Duration::from_millis(250);
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);

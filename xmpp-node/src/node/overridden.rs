@@ -21,7 +21,7 @@ use super::Node;
 use super::parts::differing_limits;
 
 /// How often the file is compared with the cluster, for the log.
-const PERIOD: Duration = Duration::from_secs(10);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A configuration file, and the keys that it has.
 #[derive(Debug)]
@@ -68,7 +68,7 @@ impl Node {
             let found = self.overridden_keys();
             found.iter().filter(|it| !logged.contains(it)).for_each(log);
             logged = found;
-            ticks::next(PERIOD).await;
+            ticks::next(CHECK_INTERVAL).await;
         }
     }
 

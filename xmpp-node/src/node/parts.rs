@@ -32,9 +32,9 @@ use crate::ports::proxies::Proxies;
 use crate::ports::sockets::{bind, bind_floating};
 
 /// How long the answer to `<r/>` waits for acceptance.
-const ANSWER: Duration = Duration::from_secs(1);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time from the handshake to `<enable/>`, or to the decision on a bind.
-const ENABLE: Duration = Duration::from_secs(5);
+const ENABLE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Files that a node has open besides its connections: log, snapshots, links, listeners.
 const OTHER_FILES: u64 = 128;
@@ -261,8 +261,8 @@ pub(super) fn stream_limits(settings: &Settings) -> StreamLimits {
         },
         window_stanzas: limits.session_window_stanzas as u64,
         window_bytes: limits.session_window_bytes as u64,
-        enable: ENABLE,
-        answer: ANSWER,
+        enable: ENABLE_TIMEOUT,
+        answer: ANSWER_TIMEOUT,
         idle: settings.timing.idle_timeout,
         barrier: settings.timing.barrier_timeout,
     }

@@ -16,7 +16,7 @@ impl Node {
     pub(crate) async fn keep_shared_certificate(self: Arc<Self>) {
         let mut logged = None;
         while self.settings.tls.ca_dir().is_some() {
-            ticks::next(PERIOD).await;
+            ticks::next(CHECK_INTERVAL).await;
 
             let renewed = self.renew_shared_certificate().await;
             let fault = renewed.err().map(|it| format!("{it:#}"));
@@ -55,4 +55,4 @@ impl Node {
 }
 
 /// A cluster that was off for months needs its renewal soon after the start.
-const PERIOD: Duration = Duration::from_secs(10);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);

@@ -16,7 +16,7 @@ use super::open_files::Shares;
 use super::parts::connection_files;
 
 /// How soon a new size, or federation, changes the maximum number of connections.
-const PERIOD: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Node {
     /// This node's `[limits]`, with the number of connections that is in effect.
@@ -107,7 +107,7 @@ impl Node {
                 );
             }
             known = (needed, federates);
-            ticks::next(PERIOD).await;
+            ticks::next(CHECK_INTERVAL).await;
         }
     }
 }

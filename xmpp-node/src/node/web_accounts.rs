@@ -78,7 +78,7 @@ impl Node {
             if std::mem::replace(&mut seen, version) != version {
                 self.write_web_accounts().await;
             }
-            ticks::next(PERIOD).await;
+            ticks::next(CHECK_INTERVAL).await;
         }
     }
 
@@ -115,6 +115,6 @@ fn write(file: &Path, mut changes: Vec<Change>) -> io::Result<()> {
 pub(crate) const LABEL: &str = "web account";
 /// The file in the node's directory with the last version that was written.
 const APPLIED: &str = "web-accounts-applied";
-const PERIOD: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// All writers of a process use the same temporary file.
 static WRITER: Mutex<()> = Mutex::new(());

@@ -23,7 +23,7 @@ use self::receiver::Receiver;
 use super::Node;
 
 /// The minimum interval between checks for changed settings.
-const PERIOD: Duration = Duration::from_millis(500);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Node {
     /// Runs the webhooks whenever this node leads.
@@ -60,7 +60,7 @@ impl Node {
                 });
             }
 
-            ticks::next(PERIOD).await;
+            ticks::next(CHECK_INTERVAL).await;
             // The sender lives as long as the node.
             let _ = applied.changed().await;
         }

@@ -326,7 +326,7 @@ impl Bosh {
         let outcome = tokio::select! {
             biased;
             _ = stream_gate.wait_for(|now| *now == StreamGate::Shut) => None,
-            outcome = timeout(LONGEST, answer) => outcome.ok().flatten(),
+            outcome = timeout(RESPONSE_TIMEOUT, answer) => outcome.ok().flatten(),
         };
         match outcome? {
             Outcome::Body(body) => Some(body),
@@ -385,6 +385,6 @@ const MAX_REQUESTS: usize = 8;
 const MAX_ATTEMPTS: usize = 8;
 /// The longest time from a request to its response. The owner keeps to the time of the session;
 /// this holds if it does not answer.
-pub(crate) const LONGEST: Duration = Duration::from_secs(MAX_WAIT as u64 + 10);
+pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(MAX_WAIT as u64 + 10);
 const TOO_OLD: &str =
     "BOSH requires cluster feature level 5: upgrade all nodes, then raise the level";

@@ -16,7 +16,7 @@
 //!
 //! Bounds: at first the connection counts as unauthenticated, and has `limits.handshake_timeout`.
 //! Once [`crate::ports::bosh::http`] or [`crate::ports::upload`] has admitted it, it may be idle
-//! for [`IDLE`], and has [`EXCHANGE`] for each request with its response.
+//! for [`IDLE_TIMEOUT`], and has [`EXCHANGE_TIMEOUT`] for each request with its response.
 
 mod discovery;
 mod invitation;
@@ -39,7 +39,7 @@ use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use xmpp_base::runtime::admission::{ConnectionPermit, Unauthenticated};
 use xmpp_base::runtime::stream_threads;
-use xmpp_core::stream::bosh::INACTIVITY;
+use xmpp_core::stream::bosh::INACTIVITY_TIMEOUT;
 
 use self::routes::UpgradeRequest;
 use crate::connection::StreamGate;
@@ -122,7 +122,7 @@ where
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
-        .header_read_timeout(IDLE)
+        .header_read_timeout(IDLE_TIMEOUT)
         .max_buf_size(MAX_HEADER_BYTES)
         .serve_connection(TokioIo::new(socket), service);
     let mut connection = pin!(connection.with_upgrades());
@@ -145,7 +145,7 @@ where
             tokio::select! {
                 ended = &mut connection => break ended.is_ok().then_some(false)?,
                 () = conversation.admitted.notified() => {}
-                () = sleep(EXCHANGE) => return None,
+                () = sleep(EXCHANGE_TIMEOUT) => return None,
                 _ = stream_gate.wait_for(|now| *now == StreamGate::Shut) => break true,
             }
         };
@@ -164,9 +164,9 @@ where
 const MAX_HEADER_BYTES: usize = 16 * 1024;
 /// Longer than proxies keep an idle connection, so that they do not send a request on one that is
 /// closing.
-const IDLE: Duration = Duration::from_secs(95);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(95);
 /// The time for a request to be held, for its response to be read, and for the next request to
 /// begin.
-const EXCHANGE: Duration = bosh::LONGEST
-    .saturating_add(INACTIVITY)
-    .saturating_add(IDLE);
+const EXCHANGE_TIMEOUT: Duration = bosh::RESPONSE_TIMEOUT
+    .saturating_add(INACTIVITY_TIMEOUT)
+    .saturating_add(IDLE_TIMEOUT);

@@ -36,9 +36,9 @@ use crate::ports::proxies::{self, Proxies};
 use handshake::{Accepted, secure};
 
 /// How long a component may be silent before TCP asks whether its host is there.
-const KEEPALIVE: Duration = Duration::from_secs(15);
+const KEEPALIVE_DELAY: Duration = Duration::from_secs(15);
 /// How long a remote server may be silent before TCP asks whether its host is there.
-const SERVER_KEEPALIVE: Duration = Duration::from_secs(60);
+const SERVER_KEEPALIVE_DELAY: Duration = Duration::from_secs(60);
 /// Pause after a failed accept, for example if there are no file descriptors left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// Connections that a port accepts before all other tasks that are ready run.
@@ -234,8 +234,8 @@ impl Listening {
         };
 
         let (keepalive, timeout) = match self.port {
-            Port::Component(_) => (KEEPALIVE, 2 * KEEPALIVE),
-            Port::Server { .. } => (SERVER_KEEPALIVE, 2 * SERVER_KEEPALIVE),
+            Port::Component(_) => (KEEPALIVE_DELAY, 2 * KEEPALIVE_DELAY),
+            Port::Server { .. } => (SERVER_KEEPALIVE_DELAY, 2 * SERVER_KEEPALIVE_DELAY),
             _ => {
                 let timing = context.initial_timing();
                 (timing.keepalive, timing.keepalive_timeout)

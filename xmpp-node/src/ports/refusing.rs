@@ -18,7 +18,7 @@ use super::listener::{self, Port};
 use super::proxies::Proxies;
 use super::sockets::bind;
 
-const RETRY: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Like [`listener::accept`], but the port is closed while `refuses` holds.
 pub(crate) async fn accept(
@@ -69,6 +69,6 @@ async fn reopen(
             }
             Err(_) => {}
         }
-        sleep(RETRY).await;
+        sleep(RETRY_DELAY).await;
     }
 }

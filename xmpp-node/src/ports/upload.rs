@@ -42,7 +42,7 @@ use crate::connection::{StreamContext, StreamGate};
 /// How the paths of all files begin.
 pub(crate) const PATH: &str = "/upload/";
 /// How long a client may send or read nothing.
-const STALL: Duration = Duration::from_secs(60);
+const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a request waits for the leader's read index, where the network takes no time.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 

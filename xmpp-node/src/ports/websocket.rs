@@ -10,7 +10,7 @@
 //! | a message | [`SLACK_BYTES`] more than an element of the stream may have now, so that the stream can say what is wrong |
 //! | text on its way between the tasks | [`BUFFER_BYTES`] in each direction |
 //! | answers to pings that a browser does not read | a few; then the node stops reading |
-//! | the time in which a browser gets nothing | [`KEEPALIVE`]; then it gets a ping |
+//! | the time in which a browser gets nothing | [`KEEPALIVE_INTERVAL`]; then it gets a ping |
 
 mod gauge;
 mod messages;
@@ -49,7 +49,7 @@ const BUFFER_BYTES: usize = 16 * 1024;
 pub(super) const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Proxies close a connection that is silent for 30 or 60 s. The stream itself may be silent for
 /// much longer.
-const KEEPALIVE: Duration = Duration::from_secs(25);
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(25);
 
 pub(super) async fn serve_stream(
     upgraded: Upgraded,
@@ -196,7 +196,7 @@ async fn translate(
                             break error_code.get().copied().or(ending);
                         },
                         Some(()) = pings.recv() => {}
-                        () = sleep(KEEPALIVE) => if sink.feed(Message::Ping(Bytes::new())).await.is_err() {
+                        () = sleep(KEEPALIVE_INTERVAL) => if sink.feed(Message::Ping(Bytes::new())).await.is_err() {
                             break None;
                         },
                     }

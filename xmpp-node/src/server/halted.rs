@@ -30,11 +30,11 @@ use crate::node::parts::peers;
 use crate::node::settings::Settings;
 use crate::ports::sockets::bind;
 
-const PERIOD: Duration = Duration::from_millis(500);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const TIMEOUT: Duration = Duration::from_secs(3);
 /// If another member has applied the step, the fault may have been this host's, and the node tries
 /// again after this time.
-const RETRY: Duration = Duration::from_secs(30);
+const RETRY_DELAY: Duration = Duration::from_secs(30);
 
 struct Halted {
     settings: Arc<Settings>,
@@ -143,7 +143,7 @@ impl Halted {
                 verdict: verdict(&self.fault, &voters, &reports),
             };
             if let Verdict::AppliedBy(member) = &halt.verdict
-                && began.elapsed() > RETRY
+                && began.elapsed() > RETRY_DELAY
             {
                 warn!(
                     member,
@@ -156,7 +156,7 @@ impl Halted {
                 halt.write(dir)?;
                 written = Some(halt);
             }
-            sleep(PERIOD).await;
+            sleep(CHECK_INTERVAL).await;
         }
     }
 

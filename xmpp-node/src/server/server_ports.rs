@@ -24,7 +24,7 @@ use crate::ports::listener::{Port, Shared};
 use crate::ports::proxies::Proxies;
 use crate::ports::sockets::{bind, bind_floating};
 
-const RETRY: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// A port. Dropping the guard closes it.
 struct Listener {
@@ -76,7 +76,7 @@ pub(super) async fn run(node: Arc<Node>, mut shared: Shared) {
         tokio::select! {
             _ = settings.changed() => {}
             _ = stream_gate.changed() => {}
-            () = sleep(RETRY), if has_failed || is_unreported => {}
+            () = sleep(RETRY_DELAY), if has_failed || is_unreported => {}
         }
     }
 }

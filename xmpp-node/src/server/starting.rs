@@ -27,7 +27,7 @@ impl Starting {
     pub(super) fn begin(settings: &Settings) -> Option<Self> {
         let address = settings.listen.metrics?;
         let metrics = Metrics::new(&settings.limits, &settings.clients);
-        Some(Self::serve(address, DELAY, metrics.encode()))
+        Some(Self::serve(address, SERVING_DELAY, metrics.encode()))
     }
 
     #[expect(clippy::disallowed_methods, reason = "simulations have no health port")]
@@ -73,7 +73,7 @@ impl Drop for Starting {
 }
 
 /// Most starts are over sooner, and then no scrape sees the metrics of an empty node.
-const DELAY: Duration = Duration::from_secs(5);
+const SERVING_DELAY: Duration = Duration::from_secs(5);
 const REASON: &str = "the node is loading its data";
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use tokio::time::timeout;
 use xmpp_core::modules::store::{Answer, Failure, Page, Query};
 use xmpp_core::router::SessionId;
 
-use super::{CATCH_UP, Store};
+use super::{CATCH_UP_TIMEOUT, Store};
 
 impl Store {
     /// The answer to propose for a lookup of a session, given that of one store.
@@ -24,7 +24,7 @@ impl Store {
             return Ok(page);
         }
 
-        match timeout(2 * CATCH_UP, self.query_elsewhere(cursor, query)).await {
+        match timeout(2 * CATCH_UP_TIMEOUT, self.query_elsewhere(cursor, query)).await {
             Ok(Some(Ok(other))) if omits(&page, &other) => {
                 if self.backlog(session, query) == expected
                     && self.checks.status().running.is_none()

@@ -32,7 +32,7 @@ pub(crate) use self::loading::Destination;
 pub(crate) use self::position::Position;
 use super::Store;
 use super::copying::{Copying, IN_DOUBT, lost_row};
-use super::writer::RETRY;
+use super::writer::RETRY_DELAY;
 
 /// A batch ends soon after [`xmpp_store::BATCH_BYTES`], but its last row can be as large as a
 /// stanza.
@@ -141,7 +141,7 @@ impl Store {
                 }
                 Some(last) => match copying.next(self, cursor, last).await {
                     Some(batch) => return Part::Rows(batch),
-                    None => sleep(RETRY).await,
+                    None => sleep(RETRY_DELAY).await,
                 },
             }
         }

@@ -23,8 +23,8 @@ use xmpp_store::Error;
 
 use self::progress::{Pass, Progress};
 use super::comparing::{Asked, Comparison};
-use super::writer::RETRY;
-use super::{ATTEMPT, Store, blocking, rebuilding};
+use super::writer::RETRY_DELAY;
+use super::{ATTEMPT_TIMEOUT, Store, blocking, rebuilding};
 
 /// What the check shares with other tasks.
 #[derive(Default)]
@@ -89,14 +89,14 @@ impl<'a> Checker<'a> {
             inconclusive: 0,
             span: STEP_RECORDS,
             save_at: Instant::now(),
-            save_period: RETRY,
+            save_period: RETRY_DELAY,
         };
 
         loop {
             if store.is_damaged() {
                 rebuilding::run(store).await;
             }
-            let rest = checker.step().await.unwrap_or(RETRY);
+            let rest = checker.step().await.unwrap_or(RETRY_DELAY);
             let _ = timeout(rest, store.checks.wake.notified()).await;
         }
     }
@@ -129,7 +129,7 @@ impl<'a> Checker<'a> {
         })?;
         let Some(pass) = pass else {
             // The clock may be corrected meanwhile.
-            return Some(due_in.min(LONGEST_SLEEP));
+            return Some(due_in.min(MAX_SLEEP_TIME));
         };
 
         let factor = if pass.is_requested { 1 } else { REST_FACTOR };
@@ -144,7 +144,7 @@ impl<'a> Checker<'a> {
             self.save_at = Instant::now() + self.save_period;
             self.save_period = (self.save_period * 2).min(SAVE_PERIOD);
         }
-        Some((work * factor).min(LONGEST_REST))
+        Some((work * factor).min(MAX_REST_TIME))
     }
 
     async fn check_records(&mut self, mut pass: Pass, is_alone: bool) -> Option<Duration> {
@@ -189,7 +189,9 @@ impl<'a> Checker<'a> {
 
         // A store that was full, or was filled by a member that is further, lacks rows before it
         // has their erasures.
-        timeout(ATTEMPT, store.contact.caught_up()).await.ok()?;
+        timeout(ATTEMPT_TIMEOUT, store.contact.caught_up())
+            .await
+            .ok()?;
         let last = journal(&store.applied.router()).last();
         store.catch_up(last).await?;
 
@@ -359,8 +361,8 @@ const REST_FACTOR: u32 = 20;
 /// The records of a step. Comparing them delays the stanzas on the same thread.
 const STEP_RECORDS: u64 = 256;
 /// A step that would need a longer rest has waited for a stalled disk or machine.
-const LONGEST_REST: Duration = Duration::from_secs(20);
-const LONGEST_SLEEP: Duration = Duration::from_secs(600);
+const MAX_REST_TIME: Duration = Duration::from_secs(20);
+const MAX_SLEEP_TIME: Duration = Duration::from_secs(600);
 const SAVE_PERIOD: Duration = Duration::from_secs(60);
 /// How often a step is repeated before the pass continues without a comparison.
 const MAX_ATTEMPTS: u32 = 5;

@@ -14,7 +14,7 @@ use xmpp_core::modules::store::Record;
 use xmpp_node_api::status::StoreState;
 use xmpp_store::{Batch, Excerpt, Merged, Quality};
 
-use super::{ATTEMPT, Store};
+use super::{ATTEMPT_TIMEOUT, Store};
 
 /// What the members have of a range.
 pub(super) struct Comparison {
@@ -183,7 +183,7 @@ impl Store {
         let read = self.read(None, &self.lanes.scans, move |it| {
             it.inspect(after, through)
         });
-        let (mut excerpt, faults) = timeout(ATTEMPT, read).await.ok()??;
+        let (mut excerpt, faults) = timeout(ATTEMPT_TIMEOUT, read).await.ok()??;
         faults.iter().for_each(|it| self.note_read_error(it));
         if self.is_damaged() {
             excerpt.rows = excerpt.rows.min(Quality::Unverified);

@@ -13,8 +13,8 @@ use xmpp_core::modules::store::{Change, Failure, Query, Record};
 use xmpp_store::{Batch, Database, Error, Holes, IndexPosition, Lost};
 
 use super::comparing::{Asked, Comparison};
-use super::writer::RETRY;
-use super::{ATTEMPT, Store};
+use super::writer::RETRY_DELAY;
+use super::{ATTEMPT_TIMEOUT, Store};
 
 /// See the module documentation.
 #[derive(Default)]
@@ -144,7 +144,7 @@ impl Copying {
             }
             None if self.failures < MAX_ATTEMPTS => {
                 self.failures += 1;
-                sleep(RETRY).await;
+                sleep(RETRY_DELAY).await;
             }
             None => {
                 warn!(
@@ -186,7 +186,7 @@ impl Store {
     /// A step of the search in the embedded store.
     pub(super) async fn lost_here(&self, holes: Arc<Holes>, after: IndexPosition) -> Option<Lost> {
         let read = self.read(None, &self.lanes.scans, move |it| it.lost(&holes, after));
-        let found = timeout(ATTEMPT, read).await.ok()??;
+        let found = timeout(ATTEMPT_TIMEOUT, read).await.ok()??;
 
         if let Some(first) = found.rows.first() {
             self.note_damage(&lost_row(first.number));

@@ -14,7 +14,7 @@ use xmpp_core::modules::{offload, retraction};
 
 use super::Store;
 
-const PERIOD: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs for ever, whenever this node leads.
 pub(super) async fn run(store: &Store) {
@@ -30,7 +30,7 @@ async fn clear(store: &Store) {
 
         let first = Sweep::begin_clearing(&store.applied.router());
         sweep(store, first).await;
-        ticks::next(PERIOD).await;
+        ticks::next(CHECK_INTERVAL).await;
     }
 }
 
@@ -49,7 +49,7 @@ async fn expire(store: &Store) {
                 done = round;
             }
         }
-        ticks::next(PERIOD).await;
+        ticks::next(CHECK_INTERVAL).await;
     }
 }
 
@@ -63,7 +63,7 @@ async fn sweep(store: &Store, mut next: Option<Sweep>) -> bool {
         }
 
         if retraction::is_busy(&store.applied.router()) {
-            ticks::next(PERIOD).await;
+            ticks::next(CHECK_INTERVAL).await;
             continue;
         }
 

@@ -21,11 +21,11 @@ use xmpp_store::{Database, Epoch, Error, Shared};
 use zeroize::Zeroizing;
 
 use super::backend::{Backend, Location, Server};
-use super::{CATCH_UP, SLOW, Store, blocking};
+use super::{CATCH_UP_TIMEOUT, SLOW_THRESHOLD, Store, blocking};
 
 /// How long the journal keeps what a server has committed, while it has space. So a standby that
 /// takes over gets the last commits again.
-const KEPT: Duration = Duration::from_secs(10);
+const COMMITTED_RETENTION: Duration = Duration::from_secs(10);
 /// How the cause in the status of a complete store begins if the target of a move is stalled. Other
 /// members match this released text, so never reword it.
 pub(super) const WAITS: &str = "the move waits: ";
@@ -175,8 +175,10 @@ impl External {
     /// What keeps it from its work.
     pub(super) fn obstacle(&self) -> Option<(StoreState, String)> {
         let seen = self.seen();
-        let is_slow =
-            seen.bytes.is_none() || seen.busy_since.is_some_and(|it| it.elapsed() >= SLOW);
+        let is_slow = seen.bytes.is_none()
+            || seen
+                .busy_since
+                .is_some_and(|it| it.elapsed() >= SLOW_THRESHOLD);
         let slow = is_slow.then(|| {
             (
                 StoreState::Slow,
@@ -213,12 +215,15 @@ impl External {
         if seen
             .marks
             .back()
-            .is_none_or(|(at, _)| at.elapsed() >= KEPT / 10)
+            .is_none_or(|(at, _)| at.elapsed() >= COMMITTED_RETENTION / 10)
         {
             seen.marks.push_back((Instant::now(), cursor));
         }
         let mut old = 0;
-        while let Some((_, mark)) = seen.marks.pop_front_if(|(at, _)| at.elapsed() >= KEPT) {
+        while let Some((_, mark)) = seen
+            .marks
+            .pop_front_if(|(at, _)| at.elapsed() >= COMMITTED_RETENTION)
+        {
             old = mark;
         }
         if journal.used < journal.limit / 8 {
@@ -318,7 +323,7 @@ impl Store {
                 .ok()
                 .map(|it| *it)
         };
-        timeout(CATCH_UP, caught_up).await.ok()?
+        timeout(CATCH_UP_TIMEOUT, caught_up).await.ok()?
     }
 
     /// The status of the present database and of a move, given that of the embedded store.

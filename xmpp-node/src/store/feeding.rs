@@ -20,7 +20,7 @@ use super::copying::{Copying, IN_DOUBT, first_absent};
 use super::external::{External, Plan, WAITS};
 use super::gap::Gap;
 use super::writer::indexing::Indexing;
-use super::writer::{PERIOD, RETRY};
+use super::writer::{GATHER_INTERVAL, RETRY_DELAY};
 use super::{QUERY_TIMEOUT, Store};
 
 /// How often a node asks the present database for its cursor and size.
@@ -84,7 +84,7 @@ pub(super) async fn run(store: &Store, plan: &Plan, external: &Arc<External>, is
                 if is_target && leads && matches!(error, Error::Foreign(_)) {
                     feeder.adopt_copy().await;
                 }
-                sleep(RETRY).await;
+                sleep(RETRY_DELAY).await;
                 continue;
             }
         }
@@ -99,7 +99,12 @@ pub(super) async fn run(store: &Store, plan: &Plan, external: &Arc<External>, is
                     .wait_for(|end| *end > Some(external.cursor()))
                     .await,
             );
-            ticks::next(if is_hindered { RETRY } else { PERIOD }).await;
+            ticks::next(if is_hindered {
+                RETRY_DELAY
+            } else {
+                GATHER_INTERVAL
+            })
+            .await;
         };
 
         tokio::select! {
@@ -127,7 +132,7 @@ impl Feeder<'_> {
         self.external
             .set_obstacle(has_gap.then(|| self.gap(trimmed)));
         if has_gap || self.is_target {
-            self.next_check = Instant::now() + RETRY;
+            self.next_check = Instant::now() + RETRY_DELAY;
         }
         Ok(false)
     }
@@ -190,7 +195,7 @@ impl Feeder<'_> {
         let Some((batch, has_more)) = next else {
             self.external.set_obstacle(Some(self.gap(self.journal().0)));
             self.is_open = false;
-            self.next_check = Instant::now() + RETRY;
+            self.next_check = Instant::now() + RETRY_DELAY;
             return Ok(false);
         };
 
@@ -260,7 +265,7 @@ impl Feeder<'_> {
         if is_ready {
             self.store.arrive(self.plan, self.external.cursor()).await;
         }
-        self.next_check = Instant::now() + PERIOD;
+        self.next_check = Instant::now() + GATHER_INTERVAL;
     }
 
     /// Makes the target the present database if a dump of that has been loaded into it.

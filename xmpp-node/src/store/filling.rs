@@ -17,11 +17,11 @@ use xmpp_store::Error;
 use super::comparing::Asked;
 use super::copying::{IN_DOUBT, first_absent, lost_row};
 use super::gap::Gap;
-use super::writer::{RETRY, Writer};
+use super::writer::{RETRY_DELAY, Writer};
 
 /// How long no member must have had the missing records before that is called a gap. Members tell
 /// their cursors once a second.
-pub(super) const GAP_AFTER: Duration = RETRY.saturating_mul(5);
+pub(super) const GAP_AFTER: Duration = RETRY_DELAY.saturating_mul(5);
 
 impl Writer<'_> {
     /// Fetches the damaged rows from other members. That takes much less than a rebuild.

@@ -38,11 +38,11 @@ use super::{QUERY_TIMEOUT, Store, pages};
 const WINDOW_BYTES: u32 = 256 << 10;
 const BYTES_PER_SECOND: f64 = 8e6;
 /// What may be proposed at once after a pause, as time at that rate.
-const BURST: Duration = Duration::from_millis(100);
+const BURST_WINDOW: Duration = Duration::from_millis(100);
 /// The sessions that have a query under way, or a page that is not proposed yet.
 const MAX_SESSIONS: usize = 32;
 /// A query keeps its turn for this long at most while it waits for a store.
-const TURN: Duration = Duration::from_millis(20);
+const TURN_TIMEOUT: Duration = Duration::from_millis(20);
 /// How often a node looks whether it has got a session whose lookups wait.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -145,7 +145,7 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
             let answer = store.query_until(cursor, &query, until).await;
             (slot, store.confirmed(session, cursor, &query, answer).await)
         });
-        let (slot, answer) = match timeout(TURN, &mut asking).await {
+        let (slot, answer) = match timeout(TURN_TIMEOUT, &mut asking).await {
             Ok(done) => done,
             Err(_) => {
                 own = None;
@@ -227,7 +227,7 @@ impl Store {
     pub(crate) async fn read_again(&self, account: &Account, cursor: u64, query: &Query) -> Answer {
         let turn = account.query_turn().await;
         let mut asking = pin!(self.query_until(cursor, query, Instant::now() + QUERY_TIMEOUT));
-        let early = timeout(TURN, &mut asking).await;
+        let early = timeout(TURN_TIMEOUT, &mut asking).await;
         drop(turn);
         let answer = match early {
             Ok(answer) => answer,
@@ -265,7 +265,7 @@ impl Share {
         let wait = {
             // An answer waits for the earlier ones only, since it may be larger than a burst.
             let mut bucket = self.bucket.lock();
-            let wait = bucket.wait(Duration::ZERO, BURST, now);
+            let wait = bucket.wait(Duration::ZERO, BURST_WINDOW, now);
             bucket.take(
                 Duration::from_secs_f64(bytes as f64 / BYTES_PER_SECOND),
                 now,

@@ -18,16 +18,16 @@ use xmpp_store::Batch;
 
 use super::backend::Location;
 use super::external::Plan;
-use super::writer::{PERIOD, RETRY};
-use super::{ATTEMPT, Store, blocking, feeding};
+use super::writer::{GATHER_INTERVAL, RETRY_DELAY};
+use super::{ATTEMPT_TIMEOUT, Store, blocking, feeding};
 
 /// How long a majority must have had complete stores before they take over. What members have told
 /// before is out of date by then.
-const SETTLED: Duration = Duration::from_secs(2);
+const SETTLING_TIME: Duration = Duration::from_secs(2);
 /// How long the move to SQLite then waits for the other members that can be reached.
-const OTHERS: Duration = Duration::from_secs(30);
+const OTHERS_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long one leader tries to empty a server.
-const RELEASE: Duration = Duration::from_secs(3600);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// Follows the plans for ever.
 pub(super) async fn run(store: &Store) {
@@ -65,7 +65,7 @@ pub(super) async fn run(store: &Store) {
 async fn await_members(store: &Store, plan: &Plan) {
     let mut since = None;
     while plan.backend.target == Some(Location::Embedded) {
-        ticks::next(PERIOD).await;
+        ticks::next(GATHER_INTERVAL).await;
         let trimmed = journal(&store.applied.router()).trimmed();
         let (of_majority, of_all) = store.embedded_cursors(|_| true);
         let Some(cursor) = of_majority.filter(|it| *it >= trimmed && store.leads()) else {
@@ -74,9 +74,9 @@ async fn await_members(store: &Store, plan: &Plan) {
         };
         if since.get_or_insert_with(Instant::now).elapsed()
             >= if of_all >= Some(trimmed) {
-                SETTLED
+                SETTLING_TIME
             } else {
-                OTHERS
+                OTHERS_TIMEOUT
             }
         {
             store.arrive(plan, cursor).await;
@@ -93,7 +93,7 @@ async fn release(store: &Store, plan: &Plan) {
     let database = &former.server.location;
     let mut since = None;
     loop {
-        ticks::next(RETRY).await;
+        ticks::next(RETRY_DELAY).await;
         let is_complete = match &plan.present {
             Some(present) => present.obstacle().is_none(),
             None => store
@@ -110,7 +110,7 @@ async fn release(store: &Store, plan: &Plan) {
         store.be_current(plan).await;
         match former.work(|it| it.release()).await {
             Ok(()) => info!(database, "emptied the store's previous database"),
-            Err(error) if since.get_or_insert_with(Instant::now).elapsed() < RELEASE => {
+            Err(error) if since.get_or_insert_with(Instant::now).elapsed() < RELEASE_TIMEOUT => {
                 debug!(%error, "cannot empty the store's previous database yet");
                 continue;
             }
@@ -211,7 +211,7 @@ impl Store {
             let read = self.read(external, &self.lanes.scans, move |it| {
                 it.read(after, through)
             });
-            if let Some(batch) = timeout(ATTEMPT, read)
+            if let Some(batch) = timeout(ATTEMPT_TIMEOUT, read)
                 .await
                 .ok()
                 .flatten()
@@ -231,7 +231,7 @@ impl Store {
             .as_ref()
             .is_some_and(|it| Arc::strong_count(it) > 1)
         {
-            sleep(PERIOD).await;
+            sleep(GATHER_INTERVAL).await;
         }
         let _ = blocking(move || Ok(database.map(drop))).await;
     }
@@ -255,7 +255,7 @@ impl Store {
                 .as_ref()
                 .is_some_and(|it| it.obstacle().is_some())
             {
-                sleep(RETRY).await;
+                sleep(RETRY_DELAY).await;
                 continue;
             }
 

@@ -7,7 +7,7 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use xmpp_core::modules::store::{Answer, Collection, Failure, Query, Row, journal};
 use xmpp_node_api::status::{SlowCause, StoreState};
-use xmpp_store::{Batch, Database, Error, QUERY_TIME};
+use xmpp_store::{Batch, Database, Error, MAX_QUERY_TIME};
 
 use super::external::External;
 use super::{Other, Store, blocking};
@@ -15,13 +15,13 @@ use super::{Other, Store, blocking};
 /// How long a query looks for a store that answers.
 pub(super) const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a query waits for one store to reach its cursor.
-pub(super) const CATCH_UP: Duration = Duration::from_secs(1);
+pub(super) const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long one store has for a query, with the wait for its cursor and for a thread.
-pub(super) const ATTEMPT: Duration = CATCH_UP
-    .saturating_add(QUERY_TIME)
+pub(super) const ATTEMPT_TIMEOUT: Duration = CATCH_UP_TIMEOUT
+    .saturating_add(MAX_QUERY_TIME)
     .saturating_add(Duration::from_secs(1));
 /// The pause after no store has answered.
-const RETRY: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// The most unwritten records that a query looks through. More are worth a write anyway.
 const MAX_UNWRITTEN_RECORDS: u64 = 4096;
 
@@ -81,7 +81,7 @@ impl Store {
                 if is_slow && let Some(answer) = self.query_local(cursor, query, true).await {
                     return ("local", answer);
                 }
-                sleep(RETRY).await;
+                sleep(RETRY_DELAY).await;
             }
         };
 
@@ -157,7 +157,7 @@ impl Store {
             .await
         };
 
-        let answer = timeout(ATTEMPT, attempt).await.ok()??;
+        let answer = timeout(ATTEMPT_TIMEOUT, attempt).await.ok()??;
         // A plain page runs out of time only if the machine stalls, so another attempt is
         // worthwhile.
         let has_stalled =
@@ -230,7 +230,7 @@ impl Store {
                 .map(drop)
         };
         if is_behind {
-            timeout(CATCH_UP, caught_up).await.ok()?
+            timeout(CATCH_UP_TIMEOUT, caught_up).await.ok()?
         } else {
             Some(())
         }

@@ -21,7 +21,7 @@ use xmpp_store::{Batch, Database, Error};
 use super::comparing::Asked;
 use super::copying::{Copying, first_absent};
 use super::filling::GAP_AFTER;
-use super::writer::RETRY;
+use super::writer::RETRY_DELAY;
 use super::{Other, Store, blocking};
 
 /// What a rebuild shares with other tasks.
@@ -83,10 +83,10 @@ pub(super) async fn run(store: &Store) {
             }
             Err(Stop::Failed(error)) => {
                 let waited = failing_since.get_or_insert_with(Instant::now).elapsed();
-                let mut pause = RETRY;
-                if waited >= KEPT || !matches!(error, Error::Failed(_)) {
+                let mut pause = RETRY_DELAY;
+                if waited >= SUCCESSOR_LIFETIME || !matches!(error, Error::Failed(_)) {
                     // A disk that is too small must not be filled again and again without rest.
-                    pause += Duration::from_millis(rebuild.cursor).min(KEPT);
+                    pause += Duration::from_millis(rebuild.cursor).min(SUCCESSOR_LIFETIME);
                     rebuild.discard().await;
                 }
                 if waited >= GAP_AFTER || matches!(error, Error::Full(_)) {
@@ -320,7 +320,7 @@ impl<'a> Rebuild<'a> {
         let since = Instant::now();
         // The row may have expired after a day.
         while since.elapsed() < DAY {
-            sleep(RETRY).await;
+            sleep(RETRY_DELAY).await;
             let found = store.fetch(number.saturating_sub(1), number).await;
             if self.is_gap_accepted() || found.is_some_and(|it| !is_row || !it.records.is_empty()) {
                 return;
@@ -330,7 +330,7 @@ impl<'a> Rebuild<'a> {
                 let cause = format!("no reachable member has an intact copy of record {number}");
                 self.report(StoreState::Gap, cause).await;
             }
-            if since.elapsed() >= KEPT && self.cursor > 0 {
+            if since.elapsed() >= SUCCESSOR_LIFETIME && self.cursor > 0 {
                 self.discard().await;
             }
         }
@@ -361,5 +361,5 @@ impl<'a> Rebuild<'a> {
 }
 
 /// How long a successor that does not advance is kept. No erasure reaches it meanwhile.
-const KEPT: Duration = Duration::from_secs(600);
+const SUCCESSOR_LIFETIME: Duration = Duration::from_secs(600);
 const DAY: Duration = Duration::from_secs(86_400);

@@ -12,12 +12,12 @@ use xmpp_core::modules::store::{Answer, Query};
 use xmpp_store::{Batch, Excerpt, Holes, IndexPosition, Lost};
 
 use super::comparing::Asked;
-use super::{ATTEMPT, Store};
+use super::{ATTEMPT_TIMEOUT, Store};
 
 /// Kind of the request between nodes.
 pub(crate) const REQUEST_KIND: u8 = 40;
 /// How long a member that has not answered is asked for excerpts only if it is needed.
-const SILENT: Duration = Duration::from_secs(10);
+const SILENT_PERIOD: Duration = Duration::from_secs(10);
 
 #[derive(Serialize, Deserialize)]
 enum Request {
@@ -134,7 +134,7 @@ impl Store {
             None => None,
         };
 
-        if excerpt.is_none() && began.elapsed() >= ATTEMPT {
+        if excerpt.is_none() && began.elapsed() >= ATTEMPT_TIMEOUT {
             self.shared.lock().silent.insert(member, Instant::now());
         }
         excerpt.filter(|it| {
@@ -145,7 +145,9 @@ impl Store {
     /// Whether a request for an excerpt of this member has timed out lately.
     pub(super) fn is_silent(&self, member: u64) -> bool {
         let mut shared = self.shared.lock();
-        shared.silent.retain(|_, since| since.elapsed() < SILENT);
+        shared
+            .silent
+            .retain(|_, since| since.elapsed() < SILENT_PERIOD);
         shared.silent.contains_key(&member)
     }
 
@@ -167,7 +169,9 @@ impl Store {
     async fn send(&self, member: u64, request: &Request) -> Option<Bytes> {
         let body = Bytes::from(postcard::to_stdvec(request).ok()?);
         let link = self.peers.link(member)?;
-        link.request(REQUEST_KIND, vec![body], ATTEMPT).await.ok()
+        link.request(REQUEST_KIND, vec![body], ATTEMPT_TIMEOUT)
+            .await
+            .ok()
     }
 }
 

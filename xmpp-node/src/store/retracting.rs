@@ -10,7 +10,7 @@ use xmpp_core::modules::store::{Failure, Page, journal};
 use super::Store;
 
 /// The interval for retries, and for retractions that are not archived themselves.
-const PERIOD: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs for ever, whenever this node leads.
 pub(super) async fn run(store: &Store) {
@@ -31,7 +31,7 @@ pub(super) async fn run(store: &Store) {
             tokio::select! {
                 biased;
                 _ = journal_end.changed() => {}
-                () = ticks::next(PERIOD) => {}
+                () = ticks::next(RETRY_INTERVAL) => {}
             }
             continue;
         };
@@ -39,7 +39,7 @@ pub(super) async fn run(store: &Store) {
         // A search that fails is repeated after the others.
         last = search.number();
         if finish(store, search, cursor).await.is_none() {
-            ticks::next(PERIOD).await;
+            ticks::next(RETRY_INTERVAL).await;
         }
     }
 }

@@ -9,7 +9,7 @@ use xmpp_core::modules::store::{Failure, Page, journal};
 
 use super::Store;
 
-const PERIOD: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Returns messages for ever, whenever this node leads.
 pub(super) async fn run(store: &Store) {
@@ -19,7 +19,7 @@ pub(super) async fn run(store: &Store) {
         // The sender lives as long as the store.
         drop(leadership.wait_for(|it| it.leader == Some(own)).await);
         if step(store).await.is_none() {
-            ticks::next(PERIOD).await;
+            ticks::next(CHECK_INTERVAL).await;
         }
     }
 }

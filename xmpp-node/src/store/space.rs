@@ -9,13 +9,13 @@ use xmpp_core::modules::shares::{Disk, disk_report, needs_disk_reports};
 
 use super::{Store, blocking};
 
-const PERIOD: Duration = Duration::from_secs(10);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Reports for ever, whenever the space has changed much.
 pub(super) async fn run(store: &Store) {
     let mut end = store.applied.journal_end();
     loop {
-        ticks::next(PERIOD).await;
+        ticks::next(CHECK_INTERVAL).await;
         let disk = measure(store).await;
         let Some(disk) = disk.filter(|it| needs_disk_reports(&store.applied.router(), *it)) else {
             // The sender lives as long as the store.

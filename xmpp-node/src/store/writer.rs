@@ -1,9 +1,9 @@
 //! Feeds the database from the journal.
 //!
-//! A record wakes the writer only after a time of rest. Under traffic it looks every [`PERIOD`],
-//! in [`turns`] with the other members. It writes if a query waits, if [`MIN_BATCH_RECORDS`]
-//! records have gathered, and before each sync: see [`syncing`]. It deletes erased rows and
-//! maintains the index between its writes.
+//! A record wakes the writer only after a time of rest. Under traffic it looks every
+//! [`GATHER_INTERVAL`], in [`turns`] with the other members. It writes if a query waits, if
+//! [`MIN_BATCH_RECORDS`] records have gathered, and before each sync: see [`syncing`]. It deletes
+//! erased rows and maintains the index between its writes.
 //!
 //! After an error it opens the database again and goes on at its cursor, so no record is written
 //! twice or left out. A damaged database stays open, since it is a source for its successor.
@@ -30,7 +30,7 @@ use super::copying::Copying;
 use super::{Store, blocking, kept};
 
 /// How long records gather at least.
-pub(super) const PERIOD: Duration = Duration::from_millis(250);
+pub(super) const GATHER_INTERVAL: Duration = Duration::from_millis(250);
 /// Each transaction rewrites several pages, so few records are not worth one.
 const MIN_BATCH_RECORDS: u64 = 512;
 /// The bytes of one transaction, unless one record has more.
@@ -39,7 +39,7 @@ const BATCH_BYTES: u64 = 4 << 20;
 /// new avatar erases a row.
 const PURGE_PERIOD: Duration = Duration::from_secs(5);
 /// The pause after an error, and between two checks for another member.
-pub(super) const RETRY: Duration = Duration::from_secs(1);
+pub(super) const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// See the module documentation.
 pub(super) struct Writer<'a> {
@@ -83,7 +83,7 @@ pub(super) async fn run(store: &Store) {
             store.close_embedded().await;
         }
         drop(writing);
-        sleep(RETRY).await;
+        sleep(RETRY_DELAY).await;
     }
 }
 
@@ -341,7 +341,7 @@ impl<'a> Writer<'a> {
                 drop(end.wait_for(|end| *end > Some(written)).await);
             }
             if is_hindered {
-                ticks::next(RETRY).await;
+                ticks::next(RETRY_DELAY).await;
             } else {
                 let consensus = &store.consensus;
                 let turn = turns::next(Instant::now(), &consensus.voters(), consensus.local.id);

@@ -36,7 +36,7 @@ pub use self::sqlite::{IndexCheck, IndexPosition, Lost, Sqlite};
 /// [`Record::size`].
 pub const BATCH_BYTES: u64 = 384 << 10;
 /// How long a database works on one query.
-pub const QUERY_TIME: Duration = Duration::from_secs(2);
+pub const MAX_QUERY_TIME: Duration = Duration::from_secs(2);
 
 /// A database of one cluster. Several threads may read while one writes.
 ///
@@ -76,8 +76,8 @@ pub trait Database: Send + Sync {
     /// Makes all that was written survive a power cut, and returns the cursor that does.
     fn sync(&self) -> Result<u64, Error>;
 
-    /// Answers a query. After [`QUERY_TIME`], it answers with the rows that it has found, or with
-    /// [`Failure::Unavailable`].
+    /// Answers a query. After [`MAX_QUERY_TIME`], it answers with the rows that it has found, or
+    /// with [`Failure::Unavailable`].
     fn query(&self, query: &Query) -> Result<Answer, Error>;
 
     /// Answers a query as if this batch had been written, and changes nothing. The batch needs only

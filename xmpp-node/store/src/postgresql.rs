@@ -6,8 +6,8 @@
 //! read nor write. Nothing is kept in a session between transactions, so a pooler may stand in
 //! front of the server.
 //!
-//! Bounds: a call waits [`CALL`] for an answer, and the server ends a transaction whose client is
-//! silent for 5 s.
+//! Bounds: a call waits [`CALL_TIMEOUT`] for an answer, and the server ends a transaction whose
+//! client is silent for 5 s.
 
 mod candidates;
 mod connection;
@@ -33,11 +33,11 @@ use self::head::{Head, begin_reading, lock, set_owner};
 use self::schema::{signed, unsigned};
 use self::url::Server;
 use crate::shared::{Epoch, Found, Owner, Shared};
-use crate::{Batch, Database, Error, QUERY_TIME};
+use crate::{Batch, Database, Error, MAX_QUERY_TIME};
 
 /// How long a transaction may take, and one for a client that waits.
-const CALL: Duration = Duration::from_secs(15);
-const LOOKUP: Duration = Duration::from_secs(5);
+const CALL_TIMEOUT: Duration = Duration::from_secs(15);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Statistics lag behind a table that grows fast, so the planner is held to the indexes.
 const SETTINGS: &str = "SET LOCAL idle_in_transaction_session_timeout = '5s'; SET LOCAL jit = off; SET LOCAL enable_seqscan = off;
@@ -116,9 +116,9 @@ impl Postgresql {
     ) -> Result<T, Error> {
         let begin = format!(
             "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = {}; SET LOCAL lock_timeout = '6s'; {SETTINGS}; {DURABLE}",
-            CALL.as_millis()
+            CALL_TIMEOUT.as_millis()
         );
-        self.pool.call(CALL, async |client| {
+        self.pool.call(CALL_TIMEOUT, async |client| {
             let head = match (schema::begin(client, &begin).await?, tables) {
                 (true, _) => lock(client).await?,
                 (false, Tables::Make) => {
@@ -135,7 +135,7 @@ impl Postgresql {
 
     /// The cursor; `None` if the database has no store.
     fn read_cursor(&self) -> Result<Option<u64>, Error> {
-        self.pool.call(LOOKUP, async |client| {
+        self.pool.call(LOOKUP_TIMEOUT, async |client| {
             let begin = "BEGIN READ ONLY; SET LOCAL statement_timeout = '5s'; SET LOCAL idle_in_transaction_session_timeout = '5s'";
             let owner = begin_reading(client, begin).await?.owner;
             client.batch_execute("ROLLBACK").await?;
@@ -191,28 +191,34 @@ impl Database for Postgresql {
     }
 
     fn query(&self, query: &Query) -> Result<Answer, Error> {
-        self.reading((LOOKUP, QUERY_TIME), async |client, cursor, is_upgraded| {
-            reading::query(client, query, cursor, is_upgraded).await
-        })
+        self.reading(
+            (LOOKUP_TIMEOUT, MAX_QUERY_TIME),
+            async |client, cursor, is_upgraded| {
+                reading::query(client, query, cursor, is_upgraded).await
+            },
+        )
     }
 
     fn query_with(&self, unwritten: &Batch, query: &Query) -> Result<Answer, Error> {
         // Another host, or a restored database, can be behind what this node has seen before.
-        self.reading((LOOKUP, QUERY_TIME), async |client, cursor, is_upgraded| {
-            if cursor < unwritten.through {
-                return Ok(Err(Error::Gap(cursor)));
-            }
-            reading::query(client, query, cursor, is_upgraded)
-                .await
-                .map(Ok)
-        })?
+        self.reading(
+            (LOOKUP_TIMEOUT, MAX_QUERY_TIME),
+            async |client, cursor, is_upgraded| {
+                if cursor < unwritten.through {
+                    return Ok(Err(Error::Gap(cursor)));
+                }
+                reading::query(client, query, cursor, is_upgraded)
+                    .await
+                    .map(Ok)
+            },
+        )?
     }
 
     fn collections(&self) -> Result<Vec<Collection>, Error> {
         let mut all = Vec::new();
         let mut after = -1;
         loop {
-            let page = self.reading((CALL, CALL), async |client, _, _| {
+            let page = self.reading((CALL_TIMEOUT, CALL_TIMEOUT), async |client, _, _| {
                 reading::collections(client, after).await
             })?;
             let Some((last, _)) = page.last() else {
@@ -224,13 +230,13 @@ impl Database for Postgresql {
     }
 
     fn read(&self, after: u64, through: u64) -> Result<Batch, Error> {
-        self.reading((CALL, CALL), async |client, cursor, _| {
+        self.reading((CALL_TIMEOUT, CALL_TIMEOUT), async |client, cursor, _| {
             reading::read(client, after, through.min(cursor).max(after)).await
         })
     }
 
     fn purge(&self) -> Result<bool, Error> {
-        let is_pending = self.pool.call(LOOKUP, async |client| {
+        let is_pending = self.pool.call(LOOKUP_TIMEOUT, async |client| {
             let pending = "SELECT FROM xmpp_erasures WHERE pending LIMIT 1";
             match client.query_typed_opt(pending, &[]).await {
                 // The first write makes the tables.
@@ -250,7 +256,7 @@ impl Database for Postgresql {
     }
 
     fn index(&self) -> Result<bool, Error> {
-        let is_due = self.pool.call(LOOKUP, async |client| {
+        let is_due = self.pool.call(LOOKUP_TIMEOUT, async |client| {
             let due = "SELECT FROM xmpp_store
                 WHERE version = 1 OR EXISTS (SELECT FROM xmpp_unindexed WHERE due) OR EXISTS (SELECT FROM xmpp_migration)";
             match client.query_typed_opt(due, &[]).await {
@@ -276,7 +282,7 @@ impl Database for Postgresql {
     }
 
     fn bytes(&self) -> Result<u64, Error> {
-        self.pool.call(LOOKUP, async |client| {
+        self.pool.call(LOOKUP_TIMEOUT, async |client| {
             let size = "SELECT coalesce(sum(pg_total_relation_size(to_regclass(name))), 0)::bigint AS bytes
                 FROM unnest(ARRAY ['xmpp_rows', 'xmpp_erasures', 'xmpp_latest_erasures', 'xmpp_blocks']) name";
             unsigned(&client.query_typed_one(size, &[]).await?, "bytes")

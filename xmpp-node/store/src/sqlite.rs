@@ -37,13 +37,13 @@ use xmpp_core::modules::store::{Answer, Collection, Content, Query, Record, RowI
 
 pub use self::checking::{IndexCheck, IndexPosition, Lost};
 use self::schema::{VERSION, is_latest, is_upgraded, version};
-use crate::{Batch, Database, Error, Excerpt, Holes, QUERY_TIME};
+use crate::{Batch, Database, Error, Excerpt, Holes, MAX_QUERY_TIME};
 
 /// The bits of a key that hold the number of a collection. Its content is above them, so that an
 /// expiry visits only that content.
 const NUMBER_BITS: u32 = 60;
 /// How long the writer waits for readers, unless the WAL is too large.
-const BUSY: Duration = Duration::from_millis(100);
+const BUSY_TIMEOUT: Duration = Duration::from_millis(100);
 /// Readers that overlap keep SQLite from beginning its WAL anew. From this size on, the writer
 /// waits for them.
 const WAL_BYTES: u64 = 64 << 20;
@@ -127,11 +127,11 @@ impl Sqlite {
                 is_sparse: true,
                 packed: None,
             }),
-            query_time: QUERY_TIME,
+            query_time: MAX_QUERY_TIME,
         })
     }
 
-    /// Replaces [`QUERY_TIME`], which is real time.
+    /// Replaces [`MAX_QUERY_TIME`], which is real time.
     pub const fn set_query_time(&mut self, time: Duration) {
         self.query_time = time;
     }
@@ -145,7 +145,7 @@ impl Sqlite {
         let path = directory.join(Self::FILE);
         let mut connection = connect(&path, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
         connection.execute_batch("BEGIN")?;
-        reading::query(&mut connection, query, QUERY_TIME)
+        reading::query(&mut connection, query, MAX_QUERY_TIME)
     }
 
     fn wal(&self) -> PathBuf {
@@ -210,7 +210,7 @@ impl Database for Sqlite {
         let wal = File::open(self.wal())?;
         wal.sync_data()?;
         if wal.metadata()?.len() > WAL_BYTES {
-            writer.truncate(2 * QUERY_TIME)?;
+            writer.truncate(2 * MAX_QUERY_TIME)?;
         }
         cursor(&writer.connection)
     }
@@ -277,7 +277,7 @@ impl Database for Sqlite {
 
 fn connect(path: &Path, access: OpenFlags) -> Result<Connection, Error> {
     let connection = Connection::open_with_flags(path, access | OpenFlags::SQLITE_OPEN_NO_MUTEX)?;
-    connection.busy_timeout(BUSY)?;
+    connection.busy_timeout(BUSY_TIMEOUT)?;
     connection.set_prepared_statement_cache_capacity(64);
     // SQLite would otherwise compile a cached statement again for some values of its parameters.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;

@@ -76,8 +76,8 @@ impl Site {
         });
         // This is an event, since scripts do not see comments.
         let alive = event("alive", "yes");
-        let events =
-            Sse::new(events).keep_alive(KeepAlive::new().interval(KEEP_ALIVE).event(alive));
+        let events = Sse::new(events)
+            .keep_alive(KeepAlive::new().interval(KEEP_ALIVE_INTERVAL).event(alive));
         let mut answer = events.into_response();
         if lasts {
             answer.extensions_mut().insert(LongLived);
@@ -90,4 +90,4 @@ impl Site {
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// Interval of the `alive` events. A page without events for three times as long shows that it is
 /// outdated, since the connection to a lost machine may stay open.
-const KEEP_ALIVE: Duration = Duration::from_secs(4);
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(4);

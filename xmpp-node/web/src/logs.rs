@@ -110,7 +110,7 @@ async fn events(
     let begin = (changes, filter, None::<Mark>);
     let events = futures::stream::unfold(begin, |(mut changes, filter, seen)| async move {
         if seen.is_some() {
-            tokio::time::sleep(GATHER).await;
+            tokio::time::sleep(GATHER_WINDOW).await;
             changes.changed().await.ok()?;
         }
         let now = *changes.borrow_and_update();
@@ -238,7 +238,7 @@ const LEVELS: [Level; 5] = [
 const MAX_SHOWN: usize = 200;
 const MAX_TEXT_CHARS: usize = 100;
 /// Lines within this time are sent together.
-const GATHER: Duration = Duration::from_millis(200);
+const GATHER_WINDOW: Duration = Duration::from_millis(200);
 
 #[cfg(test)]
 mod tests {

@@ -77,7 +77,7 @@ impl Throttle {
                 until: now,
             };
             let entry = self.failures.entry(key, none);
-            if entry.until + FORGOTTEN < now {
+            if entry.until + FAILURE_LIFETIME < now {
                 entry.count = 0;
             }
             entry.count += 1;
@@ -114,15 +114,17 @@ impl Throttle {
 
 fn wait(failures: u32, free: u32) -> Duration {
     let doublings = failures.checked_sub(free);
-    doublings.map_or(Duration::ZERO, |it| backoff::delay(FIRST, LONGEST, it))
+    doublings.map_or(Duration::ZERO, |it| {
+        backoff::delay(FIRST_DELAY, MAX_DELAY, it)
+    })
 }
 
 /// More than the addresses of all administrators.
 pub(crate) const MAX_ENTRIES: usize = 1024;
-const FIRST: Duration = Duration::from_secs(1);
-const LONGEST: Duration = Duration::from_secs(60);
+const FIRST_DELAY: Duration = Duration::from_secs(1);
+const MAX_DELAY: Duration = Duration::from_secs(60);
 /// Time after which failures are forgotten.
-const FORGOTTEN: Duration = Duration::from_secs(600);
+const FAILURE_LIFETIME: Duration = Duration::from_secs(600);
 
 #[cfg(test)]
 mod tests {
@@ -147,7 +149,7 @@ mod tests {
         assert_eq!(seen, [0, 0, 1, 2, 4, 8, 16, 32, 60]);
         throttle.failed(HERE, "ann", now);
         // The address itself has ten failures by now.
-        assert_eq!(throttle.wait(HERE, "bob", now), Some(FIRST));
+        assert_eq!(throttle.wait(HERE, "bob", now), Some(FIRST_DELAY));
         throttle.proved(HERE, "ann", now);
         for name in ["ann", "bob"] {
             assert_eq!(throttle.wait(HERE, name, now), None);
@@ -176,7 +178,7 @@ mod tests {
         for last in 1..=3 {
             throttle.failed(at([127, 0, 9, last]), "ann", now);
         }
-        assert_eq!(throttle.wait(HERE, "ann", now), Some(FIRST));
+        assert_eq!(throttle.wait(HERE, "ann", now), Some(FIRST_DELAY));
     }
 
     #[test]

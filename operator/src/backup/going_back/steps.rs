@@ -20,9 +20,9 @@ use crate::model::{Record, Restoring, Step, Waiting};
 use crate::observe::{Observed, is_past};
 
 /// How long a draining member may still accept the backlog of a stream.
-const BACKLOG: Duration = Duration::from_secs(10);
+const BACKLOG_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a check counts if the members keep serving, as after a pause.
-const CHECK_VALIDITY: Duration = Duration::from_secs(600);
+const CHECK_LIFETIME: Duration = Duration::from_secs(600);
 
 /// The next step, or what the owner has to correct.
 type Next = Result<Progress, String>;
@@ -264,13 +264,13 @@ impl Facts<'_> {
 
         let why = "the members close their streams, so that the last backup is complete";
         if let Some(since) = since {
-            let waits = !is_past(since, BACKLOG, self.now);
+            let waits = !is_past(since, BACKLOG_TIMEOUT, self.now);
             return waits.then(|| Progress::step(Step::Wait(Waiting::Drain), why));
         }
 
         let is_old = |job: &&Object| {
             let ended = end(job).and_then(|it| it.at.parse().ok());
-            ended.is_some_and(|it| is_past(it, CHECK_VALIDITY, self.now))
+            ended.is_some_and(|it| is_past(it, CHECK_LIFETIME, self.now))
         };
         let stale = self.job(save).or_else(|| self.job(check).filter(is_old));
         Some(stale.map_or_else(|| Progress::act(Action::Close, why), Progress::discard))

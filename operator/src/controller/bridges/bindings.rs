@@ -22,7 +22,7 @@ use tracing::warn;
 
 use super::{Changes, named, paced, watch_secrets};
 use crate::api::{Access, BridgeScope, NewEvent, Object};
-use crate::controller::{WAITING, metadata_api};
+use crate::controller::{WAITING_INTERVAL, metadata_api};
 use crate::crd::XmppBridge;
 use crate::model::names::MANAGER;
 
@@ -72,7 +72,7 @@ impl Binder {
                     }
                 }
                 _ = changes.recv() => {}
-                () = sleep(WAITING) => {}
+                () = sleep(WAITING_INTERVAL) => {}
             }
 
             // One round serves all changes so far.

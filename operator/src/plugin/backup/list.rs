@@ -22,7 +22,7 @@ use crate::plugin::remote::Remote;
 use crate::plugin::text::{row, table};
 use crate::plugin::{Answer, Output, finish};
 
-const POLL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) async fn execute(remote: &Remote<'_>) -> Result<u8, Failure> {
     let cluster = Cluster::new(&remote.resource, &unknown_settings());
@@ -151,7 +151,7 @@ async fn output(remote: &Remote<'_>, job: &Object) -> Result<String, Failure> {
                 .extend(listing::delay(job, &pods, Timestamp::now()).map(|it| format!(": {it}")));
             return Err(Failure::late(problem, "see `kubectl events`"));
         }
-        sleep(POLL).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

@@ -6,9 +6,9 @@ use super::Conditions;
 use crate::model::condition::table::{CATCHING_UP, SPEC_NOT_APPLIED, STARTING};
 
 /// Time to add a Node, attach a volume, pull the image and elect a leader.
-const START: SignedDuration = SignedDuration::from_mins(5);
+const START_TIMEOUT: SignedDuration = SignedDuration::from_mins(5);
 /// Time for the Job that a CronJob starts when it is resumed.
-const CATCH_UP: SignedDuration = SignedDuration::from_hours(1);
+const CATCH_UP_TIMEOUT: SignedDuration = SignedDuration::from_hours(1);
 
 /// Whether members that are still starting explain this trouble. They do not if the cluster was
 /// ready a moment ago and nobody has edited it.
@@ -26,7 +26,7 @@ pub(super) fn explains(reason: &str, conditions: &Conditions<'_>) -> bool {
     conditions
         .old("Degraded")
         .is_none_or(|old| match old.reason.as_str() {
-            STARTING => conditions.age(old) < START,
+            STARTING => conditions.age(old) < START_TIMEOUT,
             SPEC_NOT_APPLIED => true,
             _ => !conditions.was_true("Degraded"),
         })
@@ -42,7 +42,7 @@ pub(super) fn excuse_missed_jobs(conditions: &mut Conditions<'_>) {
         ("BackupsVerified", "VerificationOverdue"),
     ] {
         let old = conditions.old(kind).filter(|it| it.reason == CATCHING_UP);
-        let has_time = wakes || old.is_some_and(|it| conditions.age(it) < CATCH_UP);
+        let has_time = wakes || old.is_some_and(|it| conditions.age(it) < CATCH_UP_TIMEOUT);
 
         if has_time && conditions.get(kind).is_some_and(|it| it.reason == overdue) {
             let message = "a Job was due during hibernation, and runs once the members are ready";

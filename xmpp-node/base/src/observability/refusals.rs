@@ -235,16 +235,16 @@ impl Budget {
     /// one.
     fn spend(&mut self, now: u64) -> Option<u64> {
         let now = Duration::from_millis(now);
-        let burst = LINE * BURST_LINES;
+        let burst = LINE_INTERVAL * BURST_LINES;
 
         // If the clock was set back, the budget counts as spent, and fills again.
         self.lines.limit_deficit(burst, now);
-        if !self.lines.wait(LINE, burst, now).is_zero() {
+        if !self.lines.wait(LINE_INTERVAL, burst, now).is_zero() {
             self.untold += 1;
             return None;
         }
 
-        self.lines.take(LINE, now);
+        self.lines.take(LINE_INTERVAL, now);
         Some(std::mem::take(&mut self.untold))
     }
 }
@@ -260,7 +260,7 @@ const fn is_power_of_ten(count: u64) -> bool {
 /// Lines at once: enough if all bridges of a usual deployment have wrong secrets.
 const BURST_LINES: u32 = 20;
 /// The time in which the budget earns a line.
-const LINE: Duration = Duration::from_secs(1);
+const LINE_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Record {
     fn status(&self) -> RefusalStatus {

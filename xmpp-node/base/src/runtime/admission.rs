@@ -31,7 +31,7 @@ pub use crate::runtime::source::Source;
 use crate::runtime::workers::{Rank, Requester};
 use crate::system::HashMap;
 use bridges::Bridges;
-use clients::{Client, Clients, SLOW};
+use clients::{Client, Clients, SLOW_THRESHOLD};
 
 /// Bounds of all ports for components and clients together.
 #[derive(Debug, Clone, Copy)]
@@ -204,7 +204,7 @@ impl Admission {
             self.queued.notified().await;
             while self.table().clients.has_queue() {
                 self.table().clients.displace_slow();
-                sleep(SLOW / 10).await;
+                sleep(SLOW_THRESHOLD / 10).await;
             }
         }
     }

@@ -101,13 +101,14 @@ impl Pool {
 
     async fn follow_load(&'static self) {
         let mut load = Load::default();
-        let mut tick = ticks::every(PERIOD);
+        let mut tick = ticks::every(SAMPLE_INTERVAL);
         let mut before = (Instant::now(), self.busy());
         loop {
             tick.tick().await;
             let now = (Instant::now(), self.busy());
             let (then, busy) = std::mem::replace(&mut before, now);
-            let is_on = load.observe((now.1 - busy).div_duration_f64((now.0 - then).max(PERIOD)));
+            let is_on =
+                load.observe((now.1 - busy).div_duration_f64((now.0 - then).max(SAMPLE_INTERVAL)));
             if self.is_on.swap(is_on, Ordering::Relaxed) != is_on {
                 debug!(is_on, "threads for streams");
             }
@@ -147,7 +148,7 @@ impl Load {
 
 /// The most threads for streams. More would only wait for `apply`.
 const MAX_THREADS: usize = 32;
-const PERIOD: Duration = Duration::from_millis(100);
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 /// From this load on, stanzas begin to queue for one thread.
 const HIGH_LOAD: f64 = 0.7;
 const LOW_LOAD: f64 = 0.4;

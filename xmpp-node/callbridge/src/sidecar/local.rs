@@ -69,10 +69,12 @@ impl Local {
             lang: None,
             header_sent: false,
         };
-        let result = match tokio::time::timeout(AUTHENTICATE, local.negotiate(settings, id)).await {
-            Ok(result) => result,
-            Err(_) => Err(LocalError::Late),
-        };
+        let result =
+            match tokio::time::timeout(AUTHENTICATION_TIMEOUT, local.negotiate(settings, id)).await
+            {
+                Ok(result) => result,
+                Err(_) => Err(LocalError::Late),
+            };
         let Err(error) = result else {
             return Ok(local);
         };
@@ -104,7 +106,7 @@ impl Local {
             self.stream.write_all(farewell.as_bytes()).await?;
             self.stream.shutdown().await
         };
-        let _ = tokio::time::timeout(FAREWELL, closing).await;
+        let _ = tokio::time::timeout(FAREWELL_TIMEOUT, closing).await;
         error
     }
 
@@ -190,6 +192,6 @@ impl Local {
 }
 
 /// The longest time for the authentication.
-const AUTHENTICATE: Duration = Duration::from_secs(10);
+const AUTHENTICATION_TIMEOUT: Duration = Duration::from_secs(10);
 /// The longest time for writing a last error.
-const FAREWELL: Duration = Duration::from_millis(200);
+const FAREWELL_TIMEOUT: Duration = Duration::from_millis(200);

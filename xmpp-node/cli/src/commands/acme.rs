@@ -15,7 +15,7 @@ use crate::{Answer, Failure, Output, disjoint, done, managed, prompt, typed_name
 
 const LETS_ENCRYPT: &str = "https://acme-v02.api.letsencrypt.org/directory";
 /// How long a command waits for the first result of each name.
-const WAIT: Duration = Duration::from_secs(60);
+const RESULT_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AcmeCommand {
@@ -193,9 +193,9 @@ impl Options {
     }
 }
 
-/// The state once no name has a pending order, or after [`WAIT`].
+/// The state once no name has a pending order, or after [`RESULT_TIMEOUT`].
 async fn settled(client: &AdminClient) -> Result<AcmeState, Failure> {
-    let deadline = Instant::now() + WAIT;
+    let deadline = Instant::now() + RESULT_TIMEOUT;
     loop {
         let state = *client.request(call::ShowAcme {}).await?;
         let is_settled = |it: &AcmeName| it.failure.is_some() || it.next_attempt.is_some();

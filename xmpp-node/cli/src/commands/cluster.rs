@@ -33,7 +33,7 @@ use xmpp_node_client::progress::with_wait_notice;
 use xmpp_node_client::text::{self, peer_text};
 
 /// The longest wait for a removed node to notice its removal, which takes about a second.
-const NOTICE: Duration = Duration::from_secs(10);
+const NOTICE_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 #[derive(Debug, Subcommand)]
@@ -249,7 +249,7 @@ async fn noticed(client: &AdminClient) {
         }
     };
     let _ = timeout(
-        NOTICE,
+        NOTICE_TIMEOUT,
         with_wait_notice("waiting for the node to leave the cluster", work),
     )
     .await;

@@ -30,9 +30,9 @@ use crate::{Answer, Failure, Output};
 
 /// How long a request is repeated, and how often.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(120);
-const PAUSE: Duration = Duration::from_millis(500);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 /// The time between two lines of progress.
-const PERIOD: Duration = Duration::from_secs(5);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Subcommand)]
 pub(super) enum DataCommand {
@@ -92,7 +92,7 @@ pub(super) async fn call<C: Call + Clone>(
         {
             return answer;
         }
-        sleep(PAUSE).await;
+        sleep(RETRY_DELAY).await;
     }
 }
 
@@ -116,7 +116,7 @@ pub(super) async fn with_progress<T>(
     line: impl Fn(u64) -> String,
     work: impl Future<Output = T>,
 ) -> T {
-    let mut ticks = interval_at(Instant::now() + PERIOD, PERIOD);
+    let mut ticks = interval_at(Instant::now() + PROGRESS_INTERVAL, PROGRESS_INTERVAL);
     let mut work = std::pin::pin!(work);
     loop {
         tokio::select! {

@@ -27,7 +27,7 @@ use crate::terminal::inline;
 use crate::{Answer, Failure, Output, done, managed, prompt, typed_name};
 
 /// How long members may take to open or close their ports.
-const SETTLING: Duration = Duration::from_secs(5);
+const SETTLING_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Subcommand)]
 pub(super) enum FederationCommand {
@@ -211,7 +211,9 @@ async fn apply(
     loop {
         let state = client.request(call::ShowFederation {}).await?;
         let mut responding = state.members.iter().filter(|it| it.error.is_none());
-        if responding.all(|it| shown::is_in_effect(&state, it)) || began.elapsed() >= SETTLING {
+        if responding.all(|it| shown::is_in_effect(&state, it))
+            || began.elapsed() >= SETTLING_TIMEOUT
+        {
             return Ok(*state);
         }
         tokio::time::sleep(Duration::from_millis(100)).await;

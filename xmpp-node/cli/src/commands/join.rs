@@ -29,7 +29,7 @@ use crate::new_node::{Credentials, Host, Options, failed, occupied, ports, unfin
 use crate::{Answer, Failure, Output, lifecycle, prompt};
 
 /// Seconds in which a leader reaches a new member, also from far away.
-const REACH: u32 = 8;
+const REACH_SECONDS: u32 = 8;
 
 /// Arguments of `xmpp join`.
 #[derive(Debug, Args)]
@@ -168,10 +168,10 @@ async fn is_unreached(client: &AdminClient) -> bool {
     status.is_ok_and(|it| it.cluster_id.is_some() && it.term == 0)
 }
 
-/// Ends only if that has lasted for [`REACH`] seconds.
+/// Ends only if that has lasted for [`REACH_SECONDS`] seconds.
 async fn stays_unreached(client: &AdminClient) {
     let mut seconds = 0;
-    while seconds < REACH {
+    while seconds < REACH_SECONDS {
         sleep(Duration::from_secs(1)).await;
         seconds = if is_unreached(client).await {
             seconds + 1

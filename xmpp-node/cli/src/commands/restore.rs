@@ -29,7 +29,7 @@ use crate::{Answer, Failure, Output, prompt};
 
 /// How long a node may take to begin its cluster anew. It does not answer meanwhile, so a restore
 /// adds a second for each [`START_BYTES`] of the state, which the node writes and reads.
-const START: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 const START_BYTES: u64 = 1 << 20;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -164,7 +164,11 @@ impl RestoreCommand {
         let state = ready
             .send(lines, &client, self.id.as_deref(), meter)
             .await?;
-        let id = begun_within(&client, START + Duration::from_secs(state / START_BYTES)).await?;
+        let id = begun_within(
+            &client,
+            START_TIMEOUT + Duration::from_secs(state / START_BYTES),
+        )
+        .await?;
         let ca = match self.new_ca {
             true => Some(Outcome::Declined),
             // The operator takes the CA from the node, and reports the result.
@@ -236,7 +240,7 @@ fn first_lines(
 
 /// Waits until the node leads a cluster of its own, and returns the cluster's id.
 pub(crate) async fn begun(client: &AdminClient) -> Result<String, Failure> {
-    begun_within(client, START).await
+    begun_within(client, START_TIMEOUT).await
 }
 
 async fn begun_within(client: &AdminClient, limit: Duration) -> Result<String, Failure> {

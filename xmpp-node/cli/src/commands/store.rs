@@ -152,7 +152,9 @@ impl Move {
             match &status.store {
                 // The node has not read the database under its new URL yet.
                 Some(store)
-                    if is_unread(store) && store.backend == to && began.elapsed() < FIRST_READ => {}
+                    if is_unread(store)
+                        && store.backend == to
+                        && began.elapsed() < FIRST_READ_TIMEOUT => {}
                 Some(store)
                     if store.moving.is_none()
                         && store.backend == to
@@ -200,7 +202,7 @@ impl Move {
                     }
                 }
             }
-            tokio::time::sleep(POLL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 }
@@ -327,9 +329,9 @@ fn usage(storage: &Storage) -> String {
         .collect()
 }
 
-const POLL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long a move waits for the first answer of a database.
-const FIRST_READ: Duration = Duration::from_secs(30);
+const FIRST_READ_TIMEOUT: Duration = Duration::from_secs(30);
 const ERASURES: &str = "The data of removed users and rooms is erased again. Moderated or retracted messages may reappear if the record of their removal was lost; remove them again.\n";
 const LEFT: &str = "The previous database is not emptied, because it was not copied completely. If that database becomes available, move the store back there to recover the remaining rows.\n";
 

@@ -348,7 +348,7 @@ impl Module for Archive {
     fn message_accepted(cx: &mut Effects<'_>, message: Message<'_>, id: MessageId) {
         entry::keep_received(cx, message, id);
         if message.author.is_some() {
-            offload::schedule(cx, message.to, muc::IDLE);
+            offload::schedule(cx, message.to, muc::IDLE_AFTER);
         }
     }
 

@@ -6,7 +6,7 @@
 //! is erased by age:
 //!
 //! - while no majority of the clocks agrees;
-//! - for [`HOLD`] after the agreed time has jumped by more than a day, in either direction.
+//! - for [`HOLD_PERIOD`] after the agreed time has jumped by more than a day, in either direction.
 //!
 //! An idle cluster also gets a reading every ten minutes. So a jump shows in the state, whether it
 //! happens while members run or while they are down. A day of downtime looks the same, and so does
@@ -49,13 +49,17 @@ impl Jump {
     /// The jump between two consecutive readings, if there is one.
     pub fn between(from: u64, to: u64) -> Option<Self> {
         // The time that has passed between them makes a jump back look shorter.
-        let limit = if to < from { DAY - PERIOD } else { DAY };
+        let limit = if to < from {
+            DAY - READING_INTERVAL
+        } else {
+            DAY
+        };
         (from.abs_diff(to) > limit).then_some(Self { from, to })
     }
 
     /// The time at which its hold ends.
     pub const fn held_until(self) -> u64 {
-        self.to.saturating_add(HOLD)
+        self.to.saturating_add(HOLD_PERIOD)
     }
 }
 
@@ -90,7 +94,7 @@ impl State {
         let mut next = *self;
         next.record(reading);
         (next.is_disputed, next.jump) != (self.is_disputed, self.jump)
-            || next.last.abs_diff(self.last) >= PERIOD
+            || next.last.abs_diff(self.last) >= READING_INTERVAL
     }
 
     fn record(&mut self, Reading { time, is_agreed }: Reading) {
@@ -109,7 +113,7 @@ impl State {
             return;
         }
 
-        let passed = time.saturating_sub(self.last).min(2 * PERIOD);
+        let passed = time.saturating_sub(self.last).min(2 * READING_INTERVAL);
         self.running = self.running.saturating_add(passed);
         self.last = time;
 
@@ -192,6 +196,6 @@ const DAY: u64 = 24 * HOUR;
 /// So large that any age can be subtracted from a running time.
 const RUNNING_START: u64 = 1 << 48;
 /// For so many milliseconds after a jump, nothing is erased by age.
-pub const HOLD: u64 = DAY;
+pub const HOLD_PERIOD: u64 = DAY;
 /// The milliseconds between the readings of an idle cluster.
-pub const PERIOD: u64 = 600_000;
+pub const READING_INTERVAL: u64 = 600_000;

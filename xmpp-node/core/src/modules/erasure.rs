@@ -41,7 +41,7 @@ const MAX_SERVICES: usize = 512;
 pub(super) const DEFAULT_SERVICE: &str = "default room service";
 const DAY: u64 = 86_400_000;
 /// How long a domain that still has users waits for the next attempt, in milliseconds.
-const RETRY: u64 = 60_000;
+const RETRY_DELAY: u64 = 60_000;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Erasure(());
@@ -392,7 +392,7 @@ fn tick(cx: &mut Effects<'_>) {
         if let Some(period) = schedule(cx).get(&target)
             && erase(cx, &target).is_err()
         {
-            let due = now + RETRY;
+            let due = now + RETRY_DELAY;
             cx.change_state(THIS, |it| it.extend(target, Period { due, ..period }));
         }
     }

@@ -157,7 +157,7 @@ pub use self::room::{Occupant, Room};
 pub use self::services::{MAX_SERVICES, RoomService, ServicePolicy};
 pub use self::settings::RoomSettings;
 use self::state::Rooms;
-pub(super) use self::stored_history::{IDLE, offload_history};
+pub(super) use self::stored_history::{IDLE_AFTER, offload_history};
 pub(super) use self::switches::set_switch;
 pub use self::switches::{Switch, SwitchInfo, Switches};
 use crate::error::StanzaCondition;

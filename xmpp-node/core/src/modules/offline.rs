@@ -82,7 +82,7 @@ impl Module for Offline {
                     deliver(cx, user);
                 } else {
                     flush(cx, user);
-                    offload::schedule(cx, user, offload::RETRY);
+                    offload::schedule(cx, user, offload::RETRY_DELAY);
                 }
             }
             _ => {}
@@ -267,7 +267,7 @@ pub(super) fn deliver(cx: &mut Effects<'_>, user: BareJid<'_>) {
             .is_some_and(|it| it.is_stalled);
         match recipient(cx, user) {
             // Otherwise each acknowledgement would repeat the lookup.
-            Some(_) if is_stalled => offload::schedule(cx, user, offload::RETRY),
+            Some(_) if is_stalled => offload::schedule(cx, user, offload::RETRY_DELAY),
             Some(session) => storage::fetch(cx, user, session),
             None => storage::schedule(cx, user),
         }

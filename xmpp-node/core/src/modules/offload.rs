@@ -20,7 +20,7 @@ use crate::module::{Event, Module, NoCommand, Stored};
 use crate::router::{Budget, ChecksummedMap, Effects, Level, Router, Shared, checksum};
 
 /// Milliseconds until a step that was not possible is tried again.
-pub(super) const RETRY: u64 = 2000;
+pub(super) const RETRY_DELAY: u64 = 2000;
 /// The time of the owners that wait for space in the journal.
 const POSTPONED: u64 = u64::MAX;
 const TICK_OWNERS: usize = 256;
@@ -185,7 +185,7 @@ fn tick(cx: &mut Effects<'_>) {
         let schedule = cx.state(THIS);
         let used = store::budget(cx).used;
         if schedule.has_backlog() && schedule.paused_until <= cx.now() && is_congested(cx) {
-            let until = cx.now() + RETRY;
+            let until = cx.now() + RETRY_DELAY;
             cx.change_state(THIS, |it| it.paused_until = until);
         }
         let Some(owner) = (used < before + TICK_BYTES).then(|| next(cx)).flatten() else {

@@ -3,7 +3,7 @@
 //!
 //! | The device that has registered | The app server is notified of a message | and of a call |
 //! |---|---|---|
-//! | has no session, or no stream | at once; those within [`INTERVAL`] become one | at once |
+//! | has no session, or no stream | at once; those within [`NOTIFICATION_INTERVAL`] become one | at once |
 //! | has a stream | if the device has not confirmed it after [`ACK_TIMEOUT`] | at once, but see `notifications` for VoIP pushes |
 //!
 //! Notifications are part of the replicated state, so a change of leader loses none. A link that
@@ -68,7 +68,7 @@ use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::Xml;
 
 const ACK_TIMEOUT: u64 = 5000;
-const INTERVAL: u64 = 1000;
+const NOTIFICATION_INTERVAL: u64 = 1000;
 pub(super) const MAX_REGISTRATIONS: usize = 8;
 /// The filters of a device list all its rooms.
 const MAX_REGISTRATION_BYTES: usize = 32 << 10;

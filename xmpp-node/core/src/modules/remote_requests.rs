@@ -272,7 +272,7 @@ fn schedule(cx: &mut Effects<'_>, client: SessionId) {
     };
     let is_needed = !lists.held.is_empty() && !lists.open.is_empty();
     if is_needed != lists.review.is_some() {
-        let time = is_needed.then(|| cx.now() + window::FRESH);
+        let time = is_needed.then(|| cx.now() + window::FRESH_PERIOD);
         state::schedule(cx, client, time);
     }
 }

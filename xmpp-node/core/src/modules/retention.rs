@@ -177,11 +177,11 @@ impl Module for Retention {
 
         // Neither target can be refused at this level.
         if archive::settings(cx).days.is_some() && ends_queued(cx).is_none() {
-            let _ = erasure::begin(cx, &Target::QueuedMessages, GRACE);
+            let _ = erasure::begin(cx, &Target::QueuedMessages, GRACE_PERIOD);
         }
         if !cx.state(THIS).rooms.is_empty() {
             set_keeps_files(cx, true);
-            let _ = erasure::begin(cx, &Target::RoomFiles, GRACE);
+            let _ = erasure::begin(cx, &Target::RoomFiles, GRACE_PERIOD);
         }
     }
 
@@ -312,4 +312,4 @@ fn first_kept(router: &Router, days: u32) -> Option<u64> {
 }
 
 const DAY: u64 = 86_400_000;
-const GRACE: u64 = 7 * DAY;
+const GRACE_PERIOD: u64 = 7 * DAY;

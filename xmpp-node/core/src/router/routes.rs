@@ -43,7 +43,7 @@ const SECOND: u64 = 1000;
 const MINUTE: u64 = 60 * SECOND;
 const HOUR: u64 = 60 * MINUTE;
 /// For this long, a server that was reached or heard counts as one that exists.
-const REMEMBERED: u64 = 24 * HOUR;
+const REMEMBERED_PERIOD: u64 = 24 * HOUR;
 
 /// What the session of a route has in addition. Times are in milliseconds since 1970.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -118,7 +118,7 @@ pub fn created(sid: &str, creation: &Creation, written: &[u8]) -> String {
         .attr("wait", creation.wait)
         .attr("hold", creation.hold)
         .attr("requests", MAX_OPEN_REQUESTS)
-        .attr("inactivity", INACTIVITY.as_secs())
+        .attr("inactivity", INACTIVITY_TIMEOUT.as_secs())
         .attr("polling", POLLING_SECONDS)
         .attr("ver", format_args!("{major}.{minor}"))
         .attr_if("from", header.from)
@@ -228,7 +228,7 @@ fn frames(part: &[u8], limits: Limits) -> impl Iterator<Item = Result<Frame, Fra
 /// The longest time for which a request is held, in seconds.
 pub const MAX_WAIT: u16 = 120;
 /// A session ends when it has had no open request for so long.
-pub const INACTIVITY: Duration = Duration::from_secs(60);
+pub const INACTIVITY_TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause between the requests of a client that lets none be held.
 const POLLING_SECONDS: u32 = 1;
 /// The version of XEP-0124.

@@ -40,7 +40,7 @@ const QUESTION_INTERVAL: Duration = Duration::from_millis(50);
 /// The least time between two questions to a client without XEP-0198.
 const CLIENT_INTERVAL: Duration = Duration::from_secs(1);
 /// The default time after which a silent component counts as unconfirmed.
-const SILENCE: Duration = Duration::from_secs(10);
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The beginning of the `id` of every ping.
 const PING_ID: &str = "xc-barrier-";
 
@@ -119,7 +119,7 @@ impl Confirmation {
             unconfirmed: false,
             answers: false,
             answered_earlier: false,
-            silence: SILENCE,
+            silence: SILENCE_TIMEOUT,
             interval: QUESTION_INTERVAL,
             debounces: false,
             wrote: None,

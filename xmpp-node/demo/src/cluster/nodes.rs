@@ -11,7 +11,7 @@ use futures::future::{join_all, select_all};
 use rustix::process::Signal;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{Cluster, POLL};
+use super::{Cluster, POLL_INTERVAL};
 use crate::error::DemoError;
 use crate::files;
 use crate::process::Process;
@@ -122,7 +122,7 @@ impl Cluster {
                     tail: String::new(),
                 });
             }
-            sleep(POLL).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 use xmpp_node_api::admin::{Request, Response};
 
-use super::{Outcome, SHUTDOWN, Scenario, TICK};
+use super::{Outcome, SHUTDOWN_TIMEOUT, Scenario, TICK_INTERVAL};
 use crate::audit::audit;
 use crate::error::DemoError;
 use crate::report::Report;
@@ -19,10 +19,10 @@ impl Scenario {
         self.faults.cease();
         view.show(&self.picture());
         view.leave();
-        let totals = self.run.drain(DRAIN).await;
+        let totals = self.run.drain(DRAIN_TIMEOUT).await;
         while !self.faults.is_healthy() {
             self.observe(view).await?;
-            sleep(TICK).await;
+            sleep(TICK_INTERVAL).await;
         }
         self.observe(view).await?;
         let report = Report::new(&totals, self.killed, self.leader_changes);
@@ -49,7 +49,7 @@ impl Scenario {
         }
         self.run.stop().await;
         view.say("stopping the nodes");
-        self.cluster.shutdown(SHUTDOWN).await;
+        self.cluster.shutdown(SHUTDOWN_TIMEOUT).await;
         Ok(Outcome { report, complaints })
     }
 }
@@ -80,4 +80,4 @@ fn closing(report: &Report) -> String {
 }
 
 /// The longest wait for open messages after the last one was sent.
-const DRAIN: Duration = Duration::from_secs(10);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);

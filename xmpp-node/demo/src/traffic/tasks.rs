@@ -7,7 +7,7 @@ use std::time::Duration;
 use callbridge::{Incoming, Receiver, TrySendError};
 use tokio::time::{Instant, sleep_until};
 
-use super::{ARREARS, Inner};
+use super::{Inner, MAX_ARREARS};
 use crate::delivery_log::{DeliveryLog, Direction};
 use crate::message::{self, Arrival};
 
@@ -89,7 +89,7 @@ pub(super) async fn send(inner: Arc<Inner>, from: usize, first: Instant, pace: D
         if inner.stop.run_until_cancelled(submitted).await != Some(true) {
             return;
         }
-        next = (next + pace).max(Instant::now() - ARREARS);
+        next = (next + pace).max(Instant::now() - MAX_ARREARS);
     }
 }
 

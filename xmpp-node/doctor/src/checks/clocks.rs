@@ -11,7 +11,7 @@ use crate::fix::Fix;
 use crate::steps::synchronize;
 
 /// The largest accepted difference. Clocks with NTP differ by milliseconds.
-const SKEW_MS: u64 = 2_000;
+const MAX_SKEW_MS: u64 = 2_000;
 
 /// A node's clock.
 struct Clock<'a> {
@@ -29,7 +29,7 @@ impl Clock<'_> {
         let skew = self.offset - median_offset;
         // The node read its clock at some time between request and response.
         let minimum_skew = skew.unsigned_abs().saturating_sub(self.node.took_ms / 2);
-        (minimum_skew >= SKEW_MS).then_some(skew)
+        (minimum_skew >= MAX_SKEW_MS).then_some(skew)
     }
 }
 
@@ -56,7 +56,7 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
         })
         .collect();
     let shared = clocks.iter().any(|clock| clock.skew(0).is_none());
-    if median_offset.unsigned_abs() >= SKEW_MS && !shared {
+    if median_offset.unsigned_abs() >= MAX_SKEW_MS && !shared {
         found.push(finding(
             "this machine",
             "this machine",
@@ -216,7 +216,7 @@ fn median_offset(clocks: &[Clock<'_>]) -> i64 {
     offset.sort_unstable();
     let middle = offset[offset.len() / 2];
     // The delay of a response explains such a difference.
-    if middle.unsigned_abs() < SKEW_MS {
+    if middle.unsigned_abs() < MAX_SKEW_MS {
         0
     } else {
         middle

@@ -175,7 +175,7 @@ fn learners(status: &NodeStatus) -> Vec<Finding> {
         return Vec::new();
     };
     let learning = status.peers.iter().filter(|peer| {
-        let long = now.unix_ms().saturating_sub(peer.since.unix_ms()) >= LEARNING_MS;
+        let long = now.unix_ms().saturating_sub(peer.since.unix_ms()) >= MAX_LEARNING_MS;
         peer.role == MemberRole::Learner && peer.reachable && long
     });
     learning
@@ -402,4 +402,4 @@ fn size(all: &[&NodeStatus]) -> Option<Finding> {
 }
 
 /// The longest time that a learner may need; a snapshot of the largest state takes some seconds.
-const LEARNING_MS: u64 = 60_000;
+const MAX_LEARNING_MS: u64 = 60_000;

@@ -16,7 +16,7 @@ use crate::facts::{Found, Host, Lookup, Resolver, SERVER_LABELS, Service, Srv};
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest wait of one attempt. A server that has to ask others may take longer; the next
 /// attempt then finds the answer there.
-const ATTEMPT: Duration = Duration::from_millis(1_500);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// The most records and targets; a cluster has at most 32 members.
 const MAX_RECORDS: usize = 32;
 
@@ -29,7 +29,7 @@ pub(super) async fn ask(
     hosts: &[String],
 ) -> Resolver {
     let name = server.map_or_else(|| "the system's".to_owned(), |server| server.to_string());
-    let resolver = match resolver(server, ATTEMPT) {
+    let resolver = match resolver(server, ATTEMPT_TIMEOUT) {
         Ok(resolver) => resolver,
         Err(error) => {
             let found = Found::Failed(error.to_string());
@@ -89,7 +89,7 @@ pub(super) async fn of_servers(
     names: &[&str],
 ) -> (Vec<Lookup>, Vec<Host>) {
     // `ask` reports the error.
-    let Ok(resolver) = resolver(server, ATTEMPT) else {
+    let Ok(resolver) = resolver(server, ATTEMPT_TIMEOUT) else {
         return (Vec::new(), Vec::new());
     };
     let owners = names

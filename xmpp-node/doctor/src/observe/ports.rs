@@ -18,9 +18,9 @@ use crate::trust;
 use crate::wire::{Wire, WireError, secure};
 
 /// The longest wait for the connection.
-pub(crate) const CONNECTING: Duration = Duration::from_secs(3);
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// The longest wait for all steps after it.
-pub(crate) const ANSWERING: Duration = Duration::from_secs(5);
+pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The most bytes of an answer by HTTP.
 const MAX_ANSWER: u64 = 4096;
 
@@ -37,22 +37,25 @@ pub(super) async fn reach(
         Ok(tcp) => tcp,
         Err(reason) => return Reach::Closed(reason),
     };
-    match timeout(ANSWERING, speak(tcp, service, domain, nodes)).await {
+    match timeout(ANSWER_TIMEOUT, speak(tcp, service, domain, nodes)).await {
         Ok(Ok(chain)) => {
             let trust = roots.filter(|_| service != Service::Peer && !chain.is_empty());
             let trust = trust.map(|roots| trust::judge(&chain, roots));
             Reach::Served { chain, trust }
         }
         Ok(Err(reason)) => Reach::Odd(reason),
-        Err(_) => Reach::Odd(format!("no answer within {} s", ANSWERING.as_secs())),
+        Err(_) => Reach::Odd(format!("no answer within {} s", ANSWER_TIMEOUT.as_secs())),
     }
 }
 
 pub(crate) async fn connect(address: SocketAddr) -> Result<TcpStream, String> {
-    match timeout(CONNECTING, TcpStream::connect(address)).await {
+    match timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await {
         Ok(Ok(tcp)) => Ok(tcp),
         Ok(Err(error)) => Err(error.to_string()),
-        Err(_) => Err(format!("no connection within {} s", CONNECTING.as_secs())),
+        Err(_) => Err(format!(
+            "no connection within {} s",
+            CONNECT_TIMEOUT.as_secs()
+        )),
     }
 }
 

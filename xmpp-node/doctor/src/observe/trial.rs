@@ -16,7 +16,7 @@ use xmpp_core::error::StreamCondition;
 use xmpp_core::xml::element;
 use xmpp_core::{handshake, ns};
 
-use super::ports::{ANSWERING, connect};
+use super::ports::{ANSWER_TIMEOUT, connect};
 use crate::facts::{Attempt, Distrust, Outcome, Trial};
 use crate::trust;
 use crate::wire::{Wire, WireError, secure};
@@ -44,9 +44,12 @@ pub(super) async fn play(
         let outcome = match address {
             None => Outcome::NotConnected(format!("No DNS A or AAAA records for {server}")),
             Some(address) => {
-                let attempt = timeout(ANSWERING, with_either_secret(role, domain, address, roots));
+                let attempt = timeout(
+                    ANSWER_TIMEOUT,
+                    with_either_secret(role, domain, address, roots),
+                );
                 attempt.await.unwrap_or_else(|_| {
-                    let reason = format!("no answer within {} s", ANSWERING.as_secs());
+                    let reason = format!("no answer within {} s", ANSWER_TIMEOUT.as_secs());
                     Outcome::NotOpened(None, reason)
                 })
             }

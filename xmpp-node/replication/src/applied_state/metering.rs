@@ -1,8 +1,8 @@
 //! Charges the time of each command to its sender, and logs what the node's users delete.
 //!
 //! The monotonic clock is cheap, but also runs while the thread is preempted. The thread's CPU
-//! clock needs a system call, so it is read only after a [`LONG`] command or each [`CHECK`], and
-//! bounds what the other clock has measured.
+//! clock needs a system call, so it is read only after a [`LONG_THRESHOLD`] command or each
+//! [`CHECK_INTERVAL`], and bounds what the other clock has measured.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,8 +15,8 @@ use xmpp_core::router::{Command, Deletion, NodeRun, Observer, Router, SessionId,
 
 use crate::meter::{Account, Cost, Meter, sender_of};
 
-const LONG: Duration = Duration::from_micros(200);
-const CHECK: Duration = Duration::from_millis(1);
+const LONG_THRESHOLD: Duration = Duration::from_micros(200);
+const CHECK_INTERVAL: Duration = Duration::from_millis(1);
 
 /// Observes entries that one thread applies without a pause.
 pub(super) struct Metering<'a> {
@@ -100,7 +100,7 @@ impl Observer for Metering<'_> {
 
         let now = Instant::now();
         let mut time = now - running.began;
-        if time > LONG || now - self.checked.0 > CHECK {
+        if time > LONG_THRESHOLD || now - self.checked.0 > CHECK_INTERVAL {
             let (_, before) = std::mem::replace(&mut self.checked, (now, thread_cpu_time()));
             time = time.min(self.checked.1.saturating_sub(before));
         }

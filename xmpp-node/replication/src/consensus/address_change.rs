@@ -22,11 +22,11 @@ use super::types::Member;
 use super::{Consensus, ConsensusError};
 
 /// How often the leader compares addresses, and how often reports are saved.
-const PERIOD: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Keeps reports and addresses up to date, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
-    let mut tick = ticks::every(PERIOD);
+    let mut tick = ticks::every(CHECK_INTERVAL);
     let mut moved = consensus.member_reports.moved();
     loop {
         tokio::select! {

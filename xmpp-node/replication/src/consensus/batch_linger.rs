@@ -3,8 +3,8 @@
 //!
 //! With a fast disk, an entry is applied before many chunks have queued behind it, and the nodes
 //! spend most of their time on entries of one or two stanzas. So while traffic is *dense*, a chunk
-//! waits for others, for about [`WAIT`]. Lighter traffic and short bursts never wait, nor does a
-//! chunk that has already waited that long for the entry before it.
+//! waits for others, for about [`LINGER_TIME`]. Lighter traffic and short bursts never wait, nor
+//! does a chunk that has already waited that long for the entry before it.
 //!
 //! Lingering gains nothing once all senders wait for answers. So it ends as soon as the batch is as
 //! large as all that was in flight when the last entry was applied. A single sender that awaits
@@ -21,15 +21,15 @@ use xmpp_base::runtime::token_bucket::TokenBucket;
 
 /// The first chunk after this time ends a wait. If none arrives, the runtime's timer ends it a
 /// millisecond or two later.
-const WAIT: Duration = Duration::from_micros(450);
+const LINGER_TIME: Duration = Duration::from_micros(450);
 /// Traffic is dense if chunks follow each other more closely.
-const SPACING: Duration = Duration::from_micros(900);
+const DENSE_INTERVAL: Duration = Duration::from_micros(900);
 /// The number of bytes that count like one further chunk.
 const LIKE_A_CHUNK_BYTES: usize = 4096;
 /// How far chunks may run ahead of their spacing before traffic counts as dense.
-const BURST: Duration = SPACING.saturating_mul(32);
+const BURST_WINDOW: Duration = DENSE_INTERVAL.saturating_mul(32);
 /// The largest lead that is remembered, so light traffic soon ceases to wait.
-const MAX_AHEAD: Duration = SPACING.saturating_mul(40);
+const MAX_AHEAD: Duration = DENSE_INTERVAL.saturating_mul(40);
 
 /// An amount of chunks.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -52,7 +52,7 @@ impl Add for Amount {
 /// See the module documentation.
 #[derive(Debug)]
 pub(super) struct Linger {
-    /// Each chunk costs [`SPACING`].
+    /// Each chunk costs [`DENSE_INTERVAL`].
     bucket: TokenBucket,
     /// The amount in flight when the last entry was applied.
     expected: Amount,
@@ -71,15 +71,15 @@ impl Linger {
     pub(super) fn pause(&self, gathered: Amount, since: Instant, now: Instant) -> Option<Instant> {
         let Amount { chunks, bytes } = self.expected;
         let complete = gathered.chunks >= chunks || gathered.bytes >= bytes - bytes / 8;
-        let until = since + WAIT;
-        let is_dense = self.bucket.deficit(now) > BURST;
+        let until = since + LINGER_TIME;
+        let is_dense = self.bucket.deficit(now) > BURST_WINDOW;
         (is_dense && !complete && now < until).then_some(until)
     }
 
     /// Records that an entry of this amount was proposed.
     pub(super) fn proposed(&mut self, entry: Amount, now: Instant) {
         let chunks = entry.chunks + entry.bytes / LIKE_A_CHUNK_BYTES;
-        let taken = SPACING.saturating_mul(chunks.try_into().unwrap_or(u32::MAX));
+        let taken = DENSE_INTERVAL.saturating_mul(chunks.try_into().unwrap_or(u32::MAX));
         self.bucket.take(taken, now);
         self.bucket.limit_deficit(MAX_AHEAD, now);
     }
@@ -152,7 +152,7 @@ mod tests {
     fn dense_traffic_shares_entries_and_waits_only_briefly() {
         let (chunks, longest) = play(steady(2000, 200), None);
         assert!(chunks >= 3, "{chunks}");
-        assert!(u128::from(longest) <= WAIT.as_micros(), "{longest}");
+        assert!(u128::from(longest) <= LINGER_TIME.as_micros(), "{longest}");
     }
 
     #[test]

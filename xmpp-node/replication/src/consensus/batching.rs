@@ -48,7 +48,7 @@ pub(super) const WORTH_BYTES: usize = 16 * 1024;
 /// Bytes of chunks that may wait. A leader without a quorum gets the same chunks again and again.
 const MAX_QUEUE_BYTES: usize = 8 << 20;
 /// Pause between two attempts to propose an entry that was refused.
-const RETRY: Duration = Duration::from_micros(500);
+const RETRY_DELAY: Duration = Duration::from_micros(500);
 /// After so many attempts the leader forgets the chunks, and the nodes that sent them send them
 /// again.
 const MAX_ATTEMPTS: u32 = 400;
@@ -133,7 +133,7 @@ impl Proposer {
 
                 // `apply` has no clock but the stamp, so no entry can go without one.
                 let Some(stamp) = stamp() else {
-                    pause = Some(now + RETRY);
+                    pause = Some(now + RETRY_DELAY);
                     break;
                 };
 
@@ -191,7 +191,7 @@ impl Proposer {
 
             // The batches go again in their order, because `apply` accepts only the next request
             // number of each node.
-            sleep(RETRY).await;
+            sleep(RETRY_DELAY).await;
             for (batch, _) in &batches {
                 let (responder, answer) = ProgressResponder::complete_only();
                 if raft

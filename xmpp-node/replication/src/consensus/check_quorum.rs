@@ -26,7 +26,7 @@ use super::types::{LogId, Vote};
 use super::{Consensus, Times};
 
 /// How often the leader looks.
-const PERIOD: Duration = Duration::from_millis(100);
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// The pause after a hand-over doubles from the first to the longest time, and begins anew when
 /// none was needed for that long.
 const MIN_PAUSE: Duration = Duration::from_secs(2);
@@ -106,7 +106,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 
     loop {
         let leads = leadership.borrow_and_update().role == NodeRole::Leader;
-        let tick = xmpp_base::runtime::ticks::next(PERIOD);
+        let tick = xmpp_base::runtime::ticks::next(CHECK_INTERVAL);
         let due = tick.deadline();
         tokio::select! {
             () = tick, if leads => {}

@@ -18,7 +18,7 @@ use super::lagging::MAX_LAG_SHARES;
 use super::{Consensus, rpc};
 use turn::{Need, Phase, SnapshotSchedule};
 
-const PERIOD: Duration = Duration::from_millis(100);
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// How long another member may take to say whether it goes first.
 const TIMEOUT: Duration = Duration::from_millis(200);
 /// A node that starts applies its log again, and a short entry for a large room takes long. So each
@@ -65,7 +65,7 @@ fn enough(configured: u64, snapshot: u64, records: u64, queued: u64) -> u64 {
 
 /// Compacts the log, until the Raft core ends.
 pub(super) async fn run(consensus: Arc<Consensus>) {
-    let mut tick = ticks::every(PERIOD);
+    let mut tick = ticks::every(CHECK_INTERVAL);
     let mut at_snapshot = (None, 0);
     let mut was_damaged = false;
     loop {

@@ -12,7 +12,7 @@
 //! | The [`verdict`] | The node |
 //! |---|---|
 //! | no majority of the voters can have its state | stops for good, see [`super::divergence`] |
-//! | a voter differs, and no majority has either state yet | stops after [`UNDECIDED`], for as long as that is so |
+//! | a voter differs, and no majority has either state yet | stops after [`UNDECIDED_TIMEOUT`], for as long as that is so |
 //! | otherwise | goes on |
 //!
 //! Only two values for the same entry are ever compared. A member that is away, is behind, computes
@@ -239,7 +239,9 @@ impl Consensus {
             .undecided
             .get_or_insert_with(|| (question.point, Instant::now()));
         let is_news = |record: &Record| decided && !record.divergence.decided;
-        if !known.record.as_ref().is_none_or(is_news) || (!decided && since.elapsed() < UNDECIDED) {
+        if !known.record.as_ref().is_none_or(is_news)
+            || (!decided && since.elapsed() < UNDECIDED_TIMEOUT)
+        {
             return;
         }
 
@@ -319,4 +321,4 @@ pub(super) fn answer(consensus: &Consensus, body: &[u8]) -> Option<Bytes> {
 /// A node goes on for so long while the verdict is undecided. The member that differs needs one or
 /// two comparisons to find that out itself, and a slow answer of the third must not close the
 /// streams of a healthy node.
-const UNDECIDED: Duration = Duration::from_secs(3);
+const UNDECIDED_TIMEOUT: Duration = Duration::from_secs(3);

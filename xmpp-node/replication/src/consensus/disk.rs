@@ -1,9 +1,9 @@
 //! Notices a disk that hangs, also while the cluster has nothing to write.
 //!
 //! Every write is measured while it runs ([`super::underway`]). At rest there is none, so the log
-//! is synced every [`PERIOD`], and whenever a decision depends on the disk. The free space is read
-//! at the same time, on another thread, since that call may hang too. So nothing that reports on
-//! the disk waits for it.
+//! is synced every [`PROBE_INTERVAL`], and whenever a decision depends on the disk. The free space
+//! is read at the same time, on another thread, since that call may hang too. So nothing that
+//! reports on the disk waits for it.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -50,7 +50,7 @@ impl Space {
 /// Uses the disk from time to time, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     loop {
-        ticks::next(PERIOD).await;
+        ticks::next(PROBE_INTERVAL).await;
         let reader = Arc::clone(&consensus);
         let space = run_blocking(move || {
             reader.space.read();
@@ -120,7 +120,7 @@ fn worst(ages: &[(DiskFile, Option<Duration>)], hangs_after: Duration) -> Option
 }
 
 /// How often the disk is used at rest.
-const PERIOD: Duration = Duration::from_secs(5);
+const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 /// How often [`Consensus::try_disk`] looks whether the disk hangs.
 const POLL_PERIOD: Duration = Duration::from_millis(50);
 /// Far more than a busy disk needs for a sync of the log.

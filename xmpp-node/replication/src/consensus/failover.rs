@@ -29,13 +29,13 @@ use crate::peer::{DownReason, LinkState};
 
 /// How long an asked follower waits for its own link to close. Its way to the leader may be longer
 /// by a round trip.
-const CONFIRM: Duration = Duration::from_millis(50);
+const CONFIRM_TIMEOUT: Duration = Duration::from_millis(50);
 /// Attempts at an election, and the time between them besides two round trips.
 const MAX_ATTEMPTS: u32 = 4;
-const PAUSE: Duration = Duration::from_millis(10);
+const RETRY_DELAY: Duration = Duration::from_millis(10);
 /// A follower waits so long for each one whose log is longer than its own, and for the two round
 /// trips of its election.
-const STAGGER: Duration = Duration::from_millis(40);
+const STAGGER_DELAY: Duration = Duration::from_millis(40);
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Question {
@@ -53,7 +53,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut events = consensus.peers.events();
     loop {
         let Ok(event) = events.recv().await else {
-            sleep(PAUSE).await;
+            sleep(RETRY_DELAY).await;
             continue;
         };
         let closed = matches!(
@@ -98,7 +98,7 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
             let question = question.clone();
             async move {
                 let answer = link
-                    .request(rpc::LOST, vec![question], CONFIRM * 2 + round_trip)
+                    .request(rpc::LOST, vec![question], CONFIRM_TIMEOUT * 2 + round_trip)
                     .await
                     .ok()?;
                 let agreed: Agreed = rpc::decode("agreement", &answer).ok()?;
@@ -136,7 +136,7 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
         .filter(|(last, id)| *last > own || (*last == own && *id < consensus.local.id))
         .count();
     if before > 0 {
-        sleep((STAGGER + 2 * round_trip) * u32::try_from(before).unwrap_or(u32::MAX)).await;
+        sleep((STAGGER_DELAY + 2 * round_trip) * u32::try_from(before).unwrap_or(u32::MAX)).await;
     }
 
     for _ in 0..MAX_ATTEMPTS {
@@ -157,7 +157,7 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
         // attempt is repeated.
         let mut leadership = consensus.leadership.subscribe();
         let next_term = leadership.wait_for(|now| now.term != term);
-        let _ = timeout(PAUSE + 2 * round_trip, next_term).await;
+        let _ = timeout(RETRY_DELAY + 2 * round_trip, next_term).await;
     }
 
     info!(leader = %NodeId(leader), term, before, elapsed = ?start.elapsed(), "the leader is unreachable");
@@ -173,7 +173,7 @@ pub(super) async fn answer(consensus: &Arc<Consensus>, body: &[u8]) -> Option<By
             let _ = events.recv().await;
         }
     };
-    timeout(CONFIRM + consensus.times().round_trip, lost)
+    timeout(CONFIRM_TIMEOUT + consensus.times().round_trip, lost)
         .await
         .ok()?;
     if consensus.leader() != Some(question.leader) || consensus.term() != question.term {

@@ -28,7 +28,7 @@ use super::{Consensus, rpc};
 
 /// A member is lost if its link was closed and not opened again for so long, or if it was silent
 /// for `silence`.
-pub(super) const CLOSED: Duration = Duration::from_millis(20);
+pub(super) const CLOSED_TIMEOUT: Duration = Duration::from_millis(20);
 /// How long another member may take to say whether it hears the lost one.
 const TIMEOUT: Duration = Duration::from_millis(100);
 
@@ -170,13 +170,16 @@ impl FailureDetector {
             )
         };
         self.lost = lost.map(entry).collect();
-        self.undecided = self.lost.values().any(|it| now - it.noticed < CLOSED);
+        self.undecided = self
+            .lost
+            .values()
+            .any(|it| now - it.noticed < CLOSED_TIMEOUT);
         self.vacated.0.retain(|id, _| self.lost.contains_key(id));
 
         let suspect = |(&node, lost): (&u64, &Lost)| {
-            // A closed link may be opened again at once, so it counts only after `CLOSED`. A silent
-            // member has had its timeout already.
-            let over = consensus.is_silent(node) || now - lost.noticed >= CLOSED;
+            // A closed link may be opened again at once, so it counts only after `CLOSED_TIMEOUT`.
+            // A silent member has had its timeout already.
+            let over = consensus.is_silent(node) || now - lost.noticed >= CLOSED_TIMEOUT;
             let router = over.then(|| consensus.applied.router())?;
 
             // A paused process may come back and keep its sessions. A closed port shows that it has

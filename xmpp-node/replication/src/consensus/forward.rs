@@ -1,8 +1,8 @@
 //! Sends this node's commands to the leader, which may be this node itself.
 //!
 //! It resends them whenever they may not have arrived: after a change of leader, on a new
-//! connection to the leader, and when nothing was applied for [`STALL`]. Decisions that this node
-//! made as the leader of an earlier term are withdrawn first.
+//! connection to the leader, and when nothing was applied for [`STALL_TIMEOUT`]. Decisions that
+//! this node made as the leader of an earlier term are withdrawn first.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,14 +19,14 @@ use crate::peer::{Direction, LinkState, MAX_BODY_BYTES};
 use crate::proposals::CHUNK_BYTES;
 
 /// Commands in flight are resent if none was applied for this long, plus four round trips.
-const STALL: Duration = Duration::from_millis(250);
-const PERIOD: Duration = Duration::from_millis(50);
+const STALL_TIMEOUT: Duration = Duration::from_millis(250);
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 /// A command that nobody waits for is held back for so long, to share a chunk with others: a chunk
 /// costs its syncs, whatever it holds.
-const LINGER: Duration = Duration::from_millis(5);
+const LINGER_TIME: Duration = Duration::from_millis(5);
 /// How long a command that frees nothing that others need is held back. At 20 or more commands a
 /// second, it needs no entry of its own.
-const IDLE_LINGER: Duration = Duration::from_millis(50);
+const IDLE_LINGER_TIME: Duration = Duration::from_millis(50);
 
 /// The log adds at most so many bytes to a stanza: escaped addresses, domain, language, header.
 const GROWTH_BYTES: usize = 32 * 1024;
@@ -39,7 +39,7 @@ const _: () = assert!(MAX_CHUNK_BYTES <= MAX_BODY_BYTES);
 pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut leadership = consensus.leadership.subscribe();
     let mut events = consensus.peers.events();
-    let mut tick = ticks::every(PERIOD);
+    let mut tick = ticks::every(CHECK_INTERVAL);
     let mut applied = 0;
     let mut last_progress = Instant::now();
     let mut pipeline = ticks::every(PIPELINE_PERIOD);
@@ -81,9 +81,9 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         linger = consensus.proposals.has_only_lazy().then(|| {
             let until = Instant::now()
                 + if consensus.proposals.has_only_idle() {
-                    IDLE_LINGER
+                    IDLE_LINGER_TIME
                 } else {
-                    LINGER
+                    LINGER_TIME
                 };
             linger
                 .filter(|_| !linger_expired)
@@ -120,7 +120,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
                 if now_applied != applied || !consensus.proposals.is_in_flight() {
                     applied = now_applied;
                     last_progress = Instant::now();
-                } else if last_progress.elapsed() >= consensus.times().scaled_timeout(STALL) {
+                } else if last_progress.elapsed() >= consensus.times().scaled_timeout(STALL_TIMEOUT) {
                     debug!("proposals were not applied in time; resending them");
                     consensus.proposals.rewind();
                     last_progress = Instant::now();

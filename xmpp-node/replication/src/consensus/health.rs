@@ -63,7 +63,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     loop {
         // A leader that has just started stamps no entry until it knows the others' times.
         tokio::select! {
-            () = ticks::next(PERIOD) => {}
+            () = ticks::next(POLL_INTERVAL) => {}
             Ok(()) = leadership.changed(), if consensus.lacks_time() => {}
         }
 
@@ -260,7 +260,7 @@ const ASK: &[u8] = &[0];
 /// First byte of the request: sync the log first.
 const EXAMINE: &[u8] = &[1];
 /// How often a member asks the others.
-const PERIOD: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How often an examined node looks whether it is ready.
 const POLL_PERIOD: Duration = Duration::from_millis(20);
 /// The longest answer that is read.

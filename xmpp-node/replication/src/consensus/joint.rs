@@ -22,11 +22,11 @@ use super::types::{Membership, Payload, StoredMembership};
 use super::{Consensus, ConsensusError};
 
 /// How often the leader looks for a joint configuration.
-const PERIOD: Duration = Duration::from_millis(500);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Finishes changes of the voters, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
-    let mut tick = ticks::every(PERIOD);
+    let mut tick = ticks::every(CHECK_INTERVAL);
     loop {
         tick.tick().await;
         // A change that is still under way finishes itself while this waits for its turn.

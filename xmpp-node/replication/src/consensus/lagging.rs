@@ -32,7 +32,7 @@ pub(super) const MAX_LAG_SHARES: u64 = 8;
 const DOUBLED_SHARES: u64 = 32;
 
 /// Time for the stream of entries to begin after a snapshot was sent.
-const FOLLOWS: Duration = Duration::from_millis(500);
+const STREAM_START_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Judges how far members are behind.
 #[derive(Debug, Clone)]
@@ -79,7 +79,7 @@ impl Lagging {
         let _running = Arc::clone(&self.sending.lock().running);
         loop {
             // An attempt to reach a member that is away is over before this.
-            sleep(FOLLOWS / 2).await;
+            sleep(STREAM_START_TIMEOUT / 2).await;
             let mut sending = self.sending.lock();
             sending.to_member = Some(Instant::now());
             if to_voter {
@@ -136,5 +136,5 @@ impl Lagging {
 }
 
 fn is_recent(sent: Option<Instant>) -> bool {
-    sent.is_some_and(|at| at.elapsed() < FOLLOWS)
+    sent.is_some_and(|at| at.elapsed() < STREAM_START_TIMEOUT)
 }

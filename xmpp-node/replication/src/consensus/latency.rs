@@ -27,13 +27,13 @@ use xmpp_core::router::Command;
 use xmpp_node_api::status::{Latency, MemberLatency, SlowCause};
 
 use self::samples::{Sample, Samples, median, millis};
-use self::verdict::{Observations, TOLERATED, Verdict, judge};
+use self::verdict::{Observations, TOLERATED_DELAY, Verdict, judge};
 use super::{Consensus, ServiceState, window};
 use crate::peer::{Link, RoundTrip};
 
 /// For how long a report, or a request to probe, counts. One member that does not answer delays
 /// the next round of questions by about 5 s.
-const VALID: Duration = Duration::from_secs(8);
+const REPORT_LIFETIME: Duration = Duration::from_secs(8);
 /// The time between two probes.
 const PROBE_PERIOD: Duration = Duration::from_millis(250);
 
@@ -52,7 +52,8 @@ impl Latencies {
     /// Records the report of another member.
     pub(super) fn note(&mut self, id: u64, latency: Latency, wants_probes: bool) {
         let now = Instant::now();
-        self.reports.retain(|_, (_, at)| now < *at + VALID);
+        self.reports
+            .retain(|_, (_, at)| now < *at + REPORT_LIFETIME);
         self.reports.insert(id, (latency, now));
         if wants_probes {
             self.asked_to_probe = Some(now);
@@ -65,7 +66,9 @@ impl Latencies {
 
     /// Whether a probe is due, which the caller must then propose.
     fn take_probe(&mut self, now: Instant) -> bool {
-        let is_asked = self.asked_to_probe.is_some_and(|at| now < at + VALID);
+        let is_asked = self
+            .asked_to_probe
+            .is_some_and(|at| now < at + REPORT_LIFETIME);
         let is_due = (is_asked || self.wants_probes())
             && self.last_probe.is_none_or(|at| now >= at + PROBE_PERIOD);
         if is_due {
@@ -105,7 +108,7 @@ impl Consensus {
 
     /// Aims at half of the wait that is tolerated, besides what distance and disks take anyway.
     fn pace(&self, waited: Duration) {
-        let mut target = TOLERATED / 2;
+        let mut target = TOLERATED_DELAY / 2;
         // Measuring distance and disks takes locks, and matters only after such a wait.
         if waited > target {
             let links = self.raft.voter_ids().filter_map(|id| self.peers.link(id));
@@ -251,7 +254,7 @@ impl Consensus {
             return Some(self.own_latency());
         }
         let (latency, at) = *self.latencies.lock().reports.get(&id)?;
-        (at.elapsed() < VALID).then_some(latency)
+        (at.elapsed() < REPORT_LIFETIME).then_some(latency)
     }
 
     /// The latency for the status. A link can be so unsteady that no report gets through, and then

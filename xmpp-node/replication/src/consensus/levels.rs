@@ -30,7 +30,7 @@ use super::{Consensus, ConsensusError, rpc};
 use crate::peer::Link;
 
 /// How often a node asks the other members which build they run, if that may have changed.
-const PERIOD: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a member may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -147,7 +147,7 @@ impl Wait {
 /// Asks for the builds of the members, and raises the level when its time has come, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     let after = consensus.timing.raise_level_after;
-    let mut tick = ticks::every(PERIOD);
+    let mut tick = ticks::every(POLL_INTERVAL);
     let mut wait = Wait::default();
     let mut links = consensus.peers.events();
     loop {

@@ -35,7 +35,7 @@ pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The most members of a cluster, voters and learners: far more than are of any use.
 pub(super) const MAX_MEMBERS: usize = 32;
 /// How long one attempt to hand leadership over may take.
-const TRANSFER: Duration = Duration::from_millis(700);
+const TRANSFER_TIMEOUT: Duration = Duration::from_millis(700);
 /// How often to check whether the members that this node waits for are still connected.
 pub(super) const POLL_PERIOD: Duration = Duration::from_millis(10);
 /// A learner that lacks at most so many entries has caught up. Half of them may be held back on
@@ -338,7 +338,7 @@ impl Consensus {
                 }
             };
             tokio::select! {
-                changed = timeout(self.times().scaled_timeout(TRANSFER), changed) => if let Ok(now) = changed {
+                changed = timeout(self.times().scaled_timeout(TRANSFER_TIMEOUT), changed) => if let Ok(now) = changed {
                     // If the wanted member does not answer, a third one may win the election.
                     let is_wanted = to.is_none() || now.is_ok_and(|now| now.leader == to);
                     return is_wanted.then_some(()).ok_or(ConsensusError::NoSuccessor);

@@ -62,14 +62,14 @@ pub(super) const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long a process may take to answer that seems to be the same member.
 const DUPLICATE_TIMEOUT: Duration = Duration::from_millis(150);
 /// How long a starting member waits for silent members, which may know more than those that answer.
-const GRACE: Duration = Duration::from_secs(1);
+const GRACE_PERIOD: Duration = Duration::from_secs(1);
 /// How long a member waits for silent members at the first start of a copied cluster, and whenever
 /// the operator starts all members. Their volumes may have different ages, and their pods start at
 /// different times.
-const GRACE_OF_COPY: Duration = Duration::from_secs(180);
+const COPY_GRACE_PERIOD: Duration = Duration::from_secs(180);
 /// How long a member that knows no others waits for [`UnknownPeers`]: they dial it twice a second,
 /// and ask as often.
-const ALONE: Duration = Duration::from_millis(1250);
+const ALONE_TIMEOUT: Duration = Duration::from_millis(1250);
 
 /// How far this node takes part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -267,7 +267,7 @@ impl Consensus {
         let awaits_members = (self.is_joint_start || self.is_new_copy(&members))
             && through.is_none()
             && !self.is_confirmed_member()
-            && self.started.elapsed() < GRACE_OF_COPY
+            && self.started.elapsed() < COPY_GRACE_PERIOD
             && replies.len() + 1 < members.len();
         // Members that are too old matter only while there is no quorum without them.
         let awaited = match too_old.next() {
@@ -283,12 +283,12 @@ impl Consensus {
             _ if is_waiting => false,
             // A node that has dialled may be far away, and needs further round trips to ask.
             1 if self.peers.was_dialled() => {
-                self.started.elapsed() >= ALONE + 4 * self.longest_round_trip()
+                self.started.elapsed() >= ALONE_TIMEOUT + 4 * self.longest_round_trip()
             }
             // A node that knows no others can only learn of them when they dial it.
-            1 => self.started.elapsed() >= ALONE,
+            1 => self.started.elapsed() >= ALONE_TIMEOUT,
             all if replies.len() + 1 >= all => true,
-            _ => self.started.elapsed() >= self.times().scaled_timeout(GRACE),
+            _ => self.started.elapsed() >= self.times().scaled_timeout(GRACE_PERIOD),
         };
         let why = self.runs.outdated();
 

@@ -50,7 +50,7 @@ use hint::Hint;
 /// How often to check whether a member is too far behind.
 const LAG_CHECK_PERIOD: Duration = Duration::from_secs(1);
 /// Pause between two attempts to reach a member that did not answer.
-const BACKOFF: Duration = Duration::from_millis(20);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 const ANSWER: &str = "answer to an append";
 
 /// Makes a [`Client`] for each member. They send nothing unless this node votes.
@@ -413,7 +413,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
     }
 
     fn backoff(&self) -> Option<Backoff> {
-        Some(Backoff::new(std::iter::repeat(BACKOFF)))
+        Some(Backoff::new(std::iter::repeat(RETRY_DELAY)))
     }
 }
 

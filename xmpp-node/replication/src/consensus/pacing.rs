@@ -8,11 +8,11 @@
 //!
 //! | What | Is sent |
 //! |---|---|
-//! | anything, until appends have come for [`STEADY`] without a pause of [`HOLD`] | at once: light traffic never waits |
+//! | anything, until appends have come for [`MIN_BURST_TIME`] without a pause of [`MAX_HOLD_TIME`] | at once: light traffic never waits |
 //! | new entries, to a member that was in the quickest majority last time | at once |
-//! | new entries, to the other members | if they are not committed after [`COMMIT_TIME_FACTOR`] times the usual time, and at once every [`RACE`] |
+//! | new entries, to the other members | if they are not committed after [`COMMIT_TIME_FACTOR`] times the usual time, and at once every [`RACE_INTERVAL`] |
 //! | committed entries and the commit index | as soon as an entry concerns the member |
-//! | the rest | after [`HOLD`], or once [`MUCH_ENTRIES`] or [`MUCH_BYTES`] are held back |
+//! | the rest | after [`MAX_HOLD_TIME`], or once [`MUCH_ENTRIES`] or [`MUCH_BYTES`] are held back |
 //!
 //! A member may take its time to write entries that are committed already ([`super::log`]).
 //! Whenever all members get a new entry at once, the quickest majority is found anew, so a member
@@ -32,16 +32,16 @@ use super::types::{LogId, TypeConfig};
 use crate::peer::MAX_BODY_BYTES;
 
 /// Nothing is held back for longer.
-const HOLD: Duration = Duration::from_millis(40);
+const MAX_HOLD_TIME: Duration = Duration::from_millis(40);
 /// The interval at which all members get a new entry at once. This costs each slower member a sync.
-const RACE: Duration = Duration::from_millis(500);
+const RACE_INTERVAL: Duration = Duration::from_millis(500);
 /// A shorter burst is not worth the delay.
-const STEADY: Duration = Duration::from_millis(100);
+const MIN_BURST_TIME: Duration = Duration::from_millis(100);
 /// The quickest majority has at least so long for an entry before all members get it.
-const HEDGE: Duration = Duration::from_millis(1);
+const MIN_HEDGE: Duration = Duration::from_millis(1);
 /// The upper bound of the time that the quickest majority has for an entry.
 const MAX_HEDGE: Duration = Duration::from_millis(20);
-/// Between [`HEDGE`] and [`MAX_HEDGE`], the time is this multiple of the average commit time.
+/// Between [`MIN_HEDGE`] and [`MAX_HEDGE`], the time is this multiple of the average commit time.
 /// Otherwise each entry would be late on ordinary disks.
 const COMMIT_TIME_FACTOR: u32 = 3;
 /// This many entries, or bytes of them, are worth a message.
@@ -85,7 +85,9 @@ impl Pacing {
     /// Takes the next append of the stream, which continues the one before it. [`Self::due`] must
     /// follow.
     pub(super) fn push(&mut self, next: Append, now: Instant) {
-        let unbroken = self.busy.filter(|(_, latest)| now < *latest + HOLD);
+        let unbroken = self
+            .busy
+            .filter(|(_, latest)| now < *latest + MAX_HOLD_TIME);
         self.busy = Some((unbroken.map_or(now, |(first, _)| first), now));
         self.measure_commit_time(&next, now);
 
@@ -125,16 +127,18 @@ impl Pacing {
 
     /// How long the quickest majority has for an entry.
     fn hedge(&self) -> Duration {
-        (COMMIT_TIME_FACTOR * self.usual).clamp(HEDGE, MAX_HEDGE)
+        (COMMIT_TIME_FACTOR * self.usual).clamp(MIN_HEDGE, MAX_HEDGE)
     }
 
     /// What must be sent now.
     pub(super) fn due(&mut self, urgency: Urgency, now: Instant) -> Option<Append> {
         let late = self.deadline().is_none_or(|deadline| deadline <= now);
         let held = self.held.as_mut()?;
-        let light = self.busy.is_none_or(|(first, _)| now < first + STEADY);
+        let light = self
+            .busy
+            .is_none_or(|(first, _)| now < first + MIN_BURST_TIME);
         let is_quick = urgency.quick && !held.entries.is_empty();
-        let races = self.stalled.is_some() && self.raced.is_none_or(|at| at + RACE <= now);
+        let races = self.stalled.is_some() && self.raced.is_none_or(|at| at + RACE_INTERVAL <= now);
         if light || late || is_much(held) || is_quick || races {
             self.sent_applicable = applicable(held);
             self.raced = self.stalled.take().map(|_| now).or(self.raced);
@@ -159,7 +163,7 @@ impl Pacing {
 
     /// When something will be due, if nothing else happens.
     pub(super) fn deadline(&self) -> Option<Instant> {
-        let held = self.held.as_ref().and(self.since)? + HOLD;
+        let held = self.held.as_ref().and(self.since)? + MAX_HOLD_TIME;
         Some(
             self.stalled
                 .map_or(held, |since| held.min(since + self.hedge())),

@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::{Consensus, rpc};
 
 /// Pause after an attempt that failed, unless the leader changes.
-const RETRY: Duration = Duration::from_millis(20);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// How long a leader may take to answer, besides the way.
 const TIMEOUT: Duration = Duration::from_millis(250);
 
@@ -31,7 +31,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         let unfinished = !contact.is_open() || contact.waiting().is_some();
         // The senders live as long as this does.
         tokio::select! {
-            () = sleep(RETRY), if unfinished => {}
+            () = sleep(RETRY_DELAY), if unfinished => {}
             () = contact.wanted() => {}
             // `heartbeat` checks the gate, and that check closes it if the contact is too old.
             _ = gate.changed() => {}

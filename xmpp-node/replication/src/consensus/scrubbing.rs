@@ -6,12 +6,12 @@
 //!
 //! - When an administrator has erased data, or a step was skipped. Below level 6 the state does not
 //!   record who has erased a collection, so each such erasure counts, as in release 0.3.
-//! - Once in each [`CYCLE`], for whatever users have erased. The members take turns by the wall
-//!   clock, so a restart does not postpone it.
+//! - Once in each [`TURN_INTERVAL`], for whatever users have erased. The members take turns by the
+//!   wall clock, so a restart does not postpone it.
 //!
 //! The last scrub is recorded in [`FILE`], beside the snapshot.
 //!
-//! Bounds: at most once in [`PAUSE`].
+//! Bounds: at most once in [`MIN_SCRUB_INTERVAL`].
 
 use std::fs;
 use std::io;
@@ -43,10 +43,10 @@ struct Scrubbed {
 impl Scrubbed {
     /// Whether the turn of the member at `position` among `members` has come since then.
     fn is_due(self, now: u64, position: usize, members: usize) -> bool {
-        let offset = CYCLE * position as u64 / members.max(1) as u64;
-        let cycles = |time: u64| time.saturating_add(offset) / CYCLE;
-        let was_clock_ahead = self.time > now.saturating_add(REST);
-        was_clock_ahead || cycles(now) > cycles(self.time.saturating_add(REST))
+        let offset = TURN_INTERVAL * position as u64 / members.max(1) as u64;
+        let cycles = |time: u64| time.saturating_add(offset) / TURN_INTERVAL;
+        let was_clock_ahead = self.time > now.saturating_add(REST_PERIOD);
+        was_clock_ahead || cycles(now) > cycles(self.time.saturating_add(REST_PERIOD))
     }
 
     /// The file is not synced. One that a crash has damaged only causes another scrub.
@@ -81,7 +81,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     last.index = last.index.min(first_start.index);
 
     loop {
-        ticks::next(PERIOD).await;
+        ticks::next(CHECK_INTERVAL).await;
         let erased_at = erased_at(&consensus.applied.router());
         // Without the entry, no new member and no other release can apply a step that was skipped.
         let index = erased_at.max(consensus.applied.guard().last_skipped());
@@ -96,7 +96,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             let index = index.max(last.index);
             last = Scrubbed { index, time };
             last.save(file.clone()).await;
-            sleep(PAUSE).await;
+            sleep(MIN_SCRUB_INTERVAL).await;
         }
     }
 }
@@ -145,19 +145,19 @@ async fn scrub(consensus: &Consensus) -> Option<()> {
         }
 
         // Meanwhile members that are a little behind get these entries, and need no snapshot.
-        sleep(PERIOD).await;
+        sleep(CHECK_INTERVAL).await;
     }
 }
 
 const FILE: &str = "scrubbed.json";
-const PERIOD: Duration = Duration::from_secs(1);
-const PAUSE: Duration = Duration::from_secs(30);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const MIN_SCRUB_INTERVAL: Duration = Duration::from_secs(30);
 const HOUR: u64 = 3_600_000;
-/// The time between two turns of a member, in milliseconds. With [`REST`], an hour of the day
-/// remains for the scrub itself.
-const CYCLE: u64 = 22 * HOUR;
+/// The time between two turns of a member, in milliseconds. With [`REST_PERIOD`], an hour of the
+/// day remains for the scrub itself.
+const TURN_INTERVAL: u64 = 22 * HOUR;
 /// A member leaves out a turn that comes within this time after a scrub.
-const REST: u64 = HOUR;
+const REST_PERIOD: u64 = HOUR;
 
 #[cfg(test)]
 mod tests {
@@ -174,21 +174,21 @@ mod tests {
 
     #[test]
     fn each_member_scrubs_within_a_day_and_hours_apart_from_the_others() {
-        for last in (NOW..NOW + CYCLE).step_by(17 * MINUTE as usize) {
+        for last in (NOW..NOW + TURN_INTERVAL).step_by(17 * MINUTE as usize) {
             let mut times = [0, 1, 2, 3, 4].map(|it| next_scrub(last, it, 5));
             times.sort_unstable();
             assert!(times[0] >= last + HOUR && times[4] <= last + 23 * HOUR);
             assert!(times.windows(2).all(|it| it[1] - it[0] > 4 * HOUR));
         }
         let first = next_scrub(NOW, 0, 1);
-        assert_eq!(next_scrub(first, 0, 1) - first, CYCLE);
+        assert_eq!(next_scrub(first, 0, 1) - first, TURN_INTERVAL);
     }
 
     #[test]
     fn a_time_in_the_future_does_not_postpone_the_scrub() {
         let is_due = |time| Scrubbed { index: 0, time }.is_due(NOW, 0, 3);
         assert_eq!(
-            [NOW + MINUTE, NOW + CYCLE, u64::MAX].map(is_due),
+            [NOW + MINUTE, NOW + TURN_INTERVAL, u64::MAX].map(is_due),
             [false, true, true]
         );
     }

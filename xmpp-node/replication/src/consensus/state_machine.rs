@@ -27,9 +27,9 @@ use crate::applied_state::AppliedState;
 use crate::proposals::Proposals;
 
 /// A backlog is applied for this long. Then heartbeats and streams get the thread and the router.
-const SLICE: Duration = Duration::from_millis(5);
+const TIME_SLICE: Duration = Duration::from_millis(5);
 /// The pause after a failed attempt to replace a damaged snapshot.
-const RETRY: Duration = Duration::from_secs(10);
+const RETRY_DELAY: Duration = Duration::from_secs(10);
 
 /// The state machine. Clones share one state.
 #[derive(Clone, Debug)]
@@ -106,7 +106,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         // Entries that openraft has ready together are applied under one lock.
         let mut ready = entries.ready_chunks(64);
         let began = Instant::now();
-        let mut deadline = Instant::now() + SLICE;
+        let mut deadline = Instant::now() + TIME_SLICE;
 
         while let Some(chunk) = ready.next().await {
             let chunk: Vec<_> = chunk.into_iter().collect::<io::Result<_>>()?;
@@ -114,7 +114,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             while entries.len() > 0 {
                 if Instant::now() >= deadline {
                     tokio::task::yield_now().await;
-                    deadline = Instant::now() + SLICE;
+                    deadline = Instant::now() + TIME_SLICE;
                 }
                 let slice =
                     std::iter::from_fn(|| (Instant::now() < deadline).then(|| entries.next())?);
@@ -143,7 +143,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 
         // openraft may have further entries ready, and would pass them without a pause.
         self.busy += began.elapsed();
-        if self.busy >= SLICE {
+        if self.busy >= TIME_SLICE {
             self.busy = Duration::ZERO;
             tokio::task::yield_now().await;
         }
@@ -245,7 +245,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
             // openraft purges nothing.
             (Err(StoreError::Io { path, source, .. }), Some(old)) if self.store.is_damaged() => {
                 error!(file = %path.display(), error = %source, "{}", advice::UNREPAIRED);
-                sleep(RETRY).await;
+                sleep(RETRY_DELAY).await;
                 old
             }
             (written, _) => written?,
@@ -262,12 +262,12 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
 /// drops. Otherwise they would keep that memory alive. This runs in slices on the serving thread,
 /// because another thread that takes the router's lock in a loop would delay all streams.
 async fn unpin(applied: &AppliedState, sessions: Vec<SessionId>, index: u64) {
-    let mut deadline = Instant::now() + SLICE;
+    let mut deadline = Instant::now() + TIME_SLICE;
     for session in sessions {
         applied.router_mut().unpin(session, index);
         if Instant::now() >= deadline {
             tokio::task::yield_now().await;
-            deadline = Instant::now() + SLICE;
+            deadline = Instant::now() + TIME_SLICE;
         }
     }
 }

@@ -23,32 +23,32 @@ use xmpp_core::router::{Command, SessionId};
 use xmpp_node_api::status::{NodeId, NodeRole};
 
 use super::Consensus;
-use super::failure_detector::{CLOSED, FailureDetector, Verdict};
+use super::failure_detector::{CLOSED_TIMEOUT, FailureDetector, Verdict};
 use super::read_index::read_index;
 use crate::detach_times;
 use crate::proposals::MAX_FAN_OUT;
 
 /// How often the leader looks at its timers, half as often at rest. It also does so when a link or
 /// the leader changes.
-const PERIOD: Duration = Duration::from_millis(50);
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 /// How often the leader looks at sessions that wait for a stream. There may be many, and they wait
 /// for long.
 const DETACHED_PERIOD: Duration = Duration::from_millis(100);
 /// Each sleeping phone lengthens that period by this much, so that skipping them takes a negligible
 /// part of it.
-const PER_SLEEPER: Duration = Duration::from_micros(100);
+const TIME_PER_SLEEPER: Duration = Duration::from_micros(100);
 /// Each other session that waits lengthens that period by this much: a member that fails can leave
 /// tens of thousands.
-const PER_AWAKE: Duration = Duration::from_micros(20);
+const TIME_PER_AWAKE: Duration = Duration::from_micros(20);
 /// The maximum by which they lengthen it.
 const MAX_POSTPONED: Duration = Duration::from_secs(2);
 /// How long the holder of a name may take to answer when another stream wants the name, plus four
 /// round trips.
-const PROBE: Duration = Duration::from_secs(1);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The state forgets a node that has not been a member for this long. Joining takes less time.
-const STRAY: Duration = Duration::from_secs(5);
+const STRAY_TIMEOUT: Duration = Duration::from_secs(5);
 /// A proposal without effect is repeated after this time.
-const RETRY: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 struct Timers {
@@ -85,8 +85,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         let closing = timers.detector.is_undecided();
         // The senders live as long as this does.
         tokio::select! {
-            _ = consensus.next_tick(PERIOD), if leads => {}
-            () = sleep(CLOSED), if closing => {}
+            _ = consensus.next_tick(CHECK_INTERVAL), if leads => {}
+            () = sleep(CLOSED_TIMEOUT), if closing => {}
             _ = links.recv() => {}
             _ = leadership.changed() => {}
         }
@@ -127,11 +127,11 @@ impl Timers {
         let now = Instant::now();
         if self.next_check.is_none_or(|at| at <= now) {
             let period = DETACHED_PERIOD + self.expire(consensus, now);
-            self.next_check = Some(ticks::last_before(now + period, PERIOD));
+            self.next_check = Some(ticks::last_before(now + period, CHECK_INTERVAL));
         }
 
         let contested: Vec<_> = consensus.applied.router().contested().collect();
-        let probe = consensus.times().scaled_timeout(PROBE);
+        let probe = consensus.times().scaled_timeout(PROBE_TIMEOUT);
         for (session, epoch, newcomer) in due(&mut self.contested, &contested, now, |_| probe) {
             info!(
                 ?session,
@@ -200,7 +200,7 @@ impl Timers {
 
         let awake = u32::try_from(detached.len()).unwrap_or(u32::MAX);
         if expired.is_empty() {
-            MAX_POSTPONED.min(PER_SLEEPER * sleepers + PER_AWAKE * awake)
+            MAX_POSTPONED.min(TIME_PER_SLEEPER * sleepers + TIME_PER_AWAKE * awake)
         } else {
             Duration::ZERO
         }
@@ -246,7 +246,7 @@ impl Timers {
             .into_iter()
             .filter(|id| members.iter().all(|(member, _)| member != id))
             .collect();
-        for node in due(&mut self.strays, &strays, now, |_| STRAY) {
+        for node in due(&mut self.strays, &strays, now, |_| STRAY_TIMEOUT) {
             info!(node = %NodeId(node), "removing the state of a node that is no longer a member");
             self.decided.push(Command::ForgetNode { node });
         }
@@ -255,7 +255,8 @@ impl Timers {
     /// Reports the nodes that are silent or down.
     async fn check_nodes(&mut self, consensus: &Consensus) {
         let now = Instant::now();
-        self.gone.retain(|_, proposed| now - *proposed < RETRY);
+        self.gone
+            .retain(|_, proposed| now - *proposed < RETRY_DELAY);
         for (at, verdict) in self.detector.suspects(consensus, now) {
             let key = (at.node, verdict);
             if !self.gone.contains_key(&key) && self.detector.confirms(consensus, at.node).await {
@@ -311,7 +312,7 @@ fn has_failed(consensus: &Consensus, command: &Command<'_>) -> bool {
 }
 
 /// The keys that have been `present` for the time that `after` gives them. They are due again after
-/// each [`RETRY`]. `times` holds the next deadline of each key.
+/// each [`RETRY_DELAY`]. `times` holds the next deadline of each key.
 fn due<K: Copy + Eq + Hash>(
     times: &mut HashMap<K, Instant>,
     present: &[K],
@@ -324,7 +325,7 @@ fn due<K: Copy + Eq + Hash>(
         let mut time = known.get(key).copied().unwrap_or_else(|| now + after(key));
         if time <= now {
             due.push(*key);
-            time = now + RETRY;
+            time = now + RETRY_DELAY;
         }
         times.insert(*key, time);
     }
@@ -385,7 +386,7 @@ mod tests {
         let mut times = HashMap::default();
         let now = Instant::now();
         for _ in 0..2 {
-            due(&mut times, &present, now, |_| PROBE);
+            due(&mut times, &present, now, |_| PROBE_TIMEOUT);
         }
         assert!(COMPARED.get() < 10 * present.len(), "{}", COMPARED.get());
     }

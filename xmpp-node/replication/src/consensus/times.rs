@@ -18,7 +18,7 @@ const MIN_CEILING: Duration = Duration::from_secs(5);
 const MIN_STALL: Duration = Duration::from_secs(1);
 /// The time for which a member is silent besides its pause: since its last ping, and until its
 /// links are up again.
-const RECONNECTION: Duration = Duration::from_millis(500);
+const RECONNECTION_TIME: Duration = Duration::from_millis(500);
 /// While an entry or chunk is on a long way, a further one may follow so soon.
 pub(super) const PIPELINE_PERIOD: Duration = Duration::from_millis(10);
 
@@ -88,7 +88,7 @@ impl Times {
 
     /// For how long a silent member keeps its sessions.
     pub(super) fn session_grace(&self) -> Duration {
-        self.grace.max(self.silence) + RECONNECTION
+        self.grace.max(self.silence) + RECONNECTION_TIME
     }
 
     /// How many further entries fill the way to a quorum and back.

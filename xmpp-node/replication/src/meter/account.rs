@@ -253,7 +253,7 @@ impl Account {
     pub(super) fn decay(&self, factor: f64, now: Instant) -> bool {
         let mut usage = self.usage.lock();
         usage.used = usage.used.mul_f64(factor);
-        usage.used > NOTABLE || usage.bucket.full_at() > now
+        usage.used > NOTABLE_CPU_TIME || usage.bucket.full_at() > now
     }
 
     fn pay(&self, cost: Cost, now: Instant) -> Balance {
@@ -297,4 +297,4 @@ impl Account {
 /// The queries of the store that all remote domains may have under way.
 const MAX_REMOTE_QUERIES: usize = 4;
 /// An idle sender with less recent CPU time is forgotten.
-const NOTABLE: Duration = Duration::from_millis(1);
+const NOTABLE_CPU_TIME: Duration = Duration::from_millis(1);

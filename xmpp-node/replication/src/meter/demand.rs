@@ -10,16 +10,16 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 /// The time that a command reserves, besides a multiple of its work.
-const PER_COMMAND: Duration = Duration::from_millis(10);
+const TIME_PER_COMMAND: Duration = Duration::from_millis(10);
 /// The multiple of its work that a command reserves. It covers the work of sockets and TLS, which
 /// is not measured.
 const PER_WORK: u32 = 4;
 /// Reservations reach at most this far ahead.
 const HORIZON: Duration = Duration::from_millis(250);
 /// A stanza of this cost may delay others noticeably, since `apply` cannot be interrupted.
-const EXPENSIVE: Duration = Duration::from_micros(500);
+const EXPENSIVE_COST: Duration = Duration::from_micros(500);
 /// So it borrows only if nothing was reserved for this long.
-const QUIET: Duration = Duration::from_secs(1);
+const QUIET_PERIOD: Duration = Duration::from_secs(1);
 
 /// The end of the reserved time.
 #[derive(Debug)]
@@ -33,7 +33,7 @@ impl Demand {
     /// Records a command of a sender that does not borrow.
     pub(super) fn reserve(&self, work: Duration, now: Instant) {
         let mut until = self.0.lock();
-        let ahead = until.saturating_duration_since(now) + PER_COMMAND + work * PER_WORK;
+        let ahead = until.saturating_duration_since(now) + TIME_PER_COMMAND + work * PER_WORK;
         *until = now + ahead.min(HORIZON);
     }
 
@@ -45,6 +45,6 @@ impl Demand {
     /// Whether stanzas that cost this much work each may use idle capacity.
     pub(super) fn lends(&self, work: Duration, now: Instant) -> bool {
         let idle = now.checked_duration_since(*self.0.lock());
-        idle.is_some_and(|idle| work < EXPENSIVE || idle >= QUIET)
+        idle.is_some_and(|idle| work < EXPENSIVE_COST || idle >= QUIET_PERIOD)
     }
 }

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 /// Each such part of the round trip adds one window.
-const NEARBY: Duration = Duration::from_millis(25);
+const NEARBY_ROUND_TRIP: Duration = Duration::from_millis(25);
 const MAX_WINDOWS: u32 = 8;
 
 #[derive(Debug)]
@@ -20,7 +20,7 @@ impl Distance {
 
     /// The factor at this round trip.
     pub(super) fn observe(&self, round_trip: Duration) -> u32 {
-        let measured = (round_trip.div_duration_f32(NEARBY) as u32).saturating_add(1);
+        let measured = (round_trip.div_duration_f32(NEARBY_ROUND_TRIP) as u32).saturating_add(1);
         self.0.fetch_min(measured, Ordering::Relaxed).min(measured)
     }
 

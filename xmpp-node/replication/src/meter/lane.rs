@@ -22,9 +22,9 @@ const RATE: Rate = Rate {
     max_debt: Duration::from_secs(5),
 };
 /// A lane counts as in use for this long after a command.
-const IN_USE: Duration = Duration::from_secs(1);
+const IN_USE_WINDOW: Duration = Duration::from_secs(1);
 /// Commands of this cost must not follow each other from several nodes, or their delays add up.
-const LONG: Duration = Duration::from_millis(8);
+const LONG_COMMAND_COST: Duration = Duration::from_millis(8);
 /// The guests of all rooms share so many lines.
 const LINES: usize = 256;
 
@@ -43,7 +43,7 @@ struct Schedule {
     bucket: TokenBucket,
     /// The round by which earlier work is paid for.
     opens: Instant,
-    /// The end of the pause after another node's [`LONG`] command.
+    /// The end of the pause after another node's [`LONG_COMMAND_COST`] command.
     yields_until: Instant,
     /// When other nodes last used their lanes.
     others: BTreeMap<u64, Instant>,
@@ -112,13 +112,13 @@ impl Lane {
         let mut schedule = self.schedule.lock();
         if let Some(node) = other_node {
             schedule.others.insert(node, now);
-            if work >= LONG {
-                schedule.yields_until = now + work.min(IN_USE);
+            if work >= LONG_COMMAND_COST {
+                schedule.yields_until = now + work.min(IN_USE_WINDOW);
             }
             return;
         }
 
-        schedule.others.retain(|_, at| now - *at < IN_USE);
+        schedule.others.retain(|_, at| now - *at < IN_USE_WINDOW);
         let lanes = 1 + schedule.others.len() as u32;
         RATE.charge(&mut schedule.bucket, work * lanes, now);
 

@@ -6,12 +6,12 @@ use tokio::time::Instant;
 use xmpp_base::runtime::ticks;
 use xmpp_base::runtime::token_bucket::TokenBucket;
 
-const ROUND: Duration = Duration::from_millis(20);
+const ROUND_INTERVAL: Duration = Duration::from_millis(20);
 
 /// When a sender continues that can pay again at this time. Throttled senders of all nodes continue
 /// together, so that their stanzas share log entries and writes as those of other busy senders do.
 pub(super) fn next_round(time: Instant) -> Instant {
-    ticks::last_before(time + ROUND, ROUND)
+    ticks::last_before(time + ROUND_INTERVAL, ROUND_INTERVAL)
 }
 
 /// How a bucket fills.

@@ -77,7 +77,7 @@ impl Heard {
     }
 
     fn has_break(&self, now: Instant) -> bool {
-        self.age(now).is_none_or(|age| age > BREAK)
+        self.age(now).is_none_or(|age| age > BREAK_THRESHOLD)
     }
 
     /// Bytes were written at `now`.
@@ -104,7 +104,7 @@ impl Heard {
 }
 
 /// A peer that runs writes to each of its connections more often than this.
-const BREAK: Duration = Duration::from_millis(500);
+const BREAK_THRESHOLD: Duration = Duration::from_millis(500);
 
 #[cfg(test)]
 mod tests {

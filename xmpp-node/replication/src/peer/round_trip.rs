@@ -18,13 +18,13 @@ pub(super) const PROBE: u8 = 0;
 /// Time between two probes.
 pub(super) const PROBE_PERIOD: Duration = Duration::from_millis(500);
 /// Pauses that follow each other within this time are load.
-const RECURRING: Duration = Duration::from_secs(1);
+const RECURRING_WINDOW: Duration = Duration::from_secs(1);
 /// This many probes count.
 const SAMPLES: usize = 8;
 /// A smaller growth of the round trip is within what all timeouts allow for anyway.
-const NEGLIGIBLE: Duration = Duration::from_millis(10);
+const NEGLIGIBLE_GROWTH: Duration = Duration::from_millis(10);
 /// What the normal round trip may grow by with each probe. So a longer route is normal after hours.
-const DRIFT: Duration = Duration::from_micros(5);
+const DRIFT_PER_PROBE: Duration = Duration::from_micros(5);
 
 /// The round trip to a peer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -56,8 +56,8 @@ impl Samples {
         self.times.push_back(took);
 
         let estimate = self.estimate();
-        self.normal = estimate.map(|it| it.normal + DRIFT);
-        estimate.is_some_and(|known| took > 2 * known.long + NEGLIGIBLE)
+        self.normal = estimate.map(|it| it.normal + DRIFT_PER_PROBE);
+        estimate.is_some_and(|known| took > 2 * known.long + NEGLIGIBLE_GROWTH)
     }
 
     /// Like [`Self::add`], for a probe during which this node was paused. It counts only if the
@@ -65,7 +65,7 @@ impl Samples {
     /// peers.
     pub(super) fn add_paused(&mut self, sent: Instant, now: Instant) -> bool {
         let previous = self.last_pause.replace(now);
-        let is_load = previous.is_some_and(|end| sent < end + RECURRING);
+        let is_load = previous.is_some_and(|end| sent < end + RECURRING_WINDOW);
         !is_load || self.add(now - sent)
     }
 

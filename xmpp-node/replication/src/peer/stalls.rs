@@ -4,7 +4,7 @@
 //! *stall* is the delay of a late probe. If its connection ends, it lasts until the next one
 //! begins. The longest stall does not count, because it may be a pause or a restart.
 //!
-//! Bounds: one time for each probe of the last [`MEMORY`].
+//! Bounds: one time for each probe of the last [`STALL_LIFETIME`].
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -12,10 +12,10 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// For how long a stall counts after its end.
-pub(crate) const MEMORY: Duration = Duration::from_secs(30);
+pub(crate) const STALL_LIFETIME: Duration = Duration::from_secs(30);
 /// A probe is late after twice the usual round trip and this time. TCP waits for at least 200 ms
 /// before it repeats a packet.
-pub(crate) const STALL: Duration = Duration::from_millis(150);
+pub(crate) const STALL_THRESHOLD: Duration = Duration::from_millis(150);
 
 /// See the module documentation.
 #[derive(Debug, Default)]
@@ -33,9 +33,9 @@ impl Stalls {
 
     /// The peer has answered the probe, or the handshake of a new connection.
     pub(super) fn peer_answered(&mut self, now: Instant) {
-        self.slow.retain(|(end, _)| now < *end + MEMORY);
+        self.slow.retain(|(end, _)| now < *end + STALL_LIFETIME);
         let took = self.unanswered.take().map(|sent| now - sent);
-        if let Some(took) = took.filter(|it| *it > STALL) {
+        if let Some(took) = took.filter(|it| *it > STALL_THRESHOLD) {
             self.slow.push_back((now, took));
         }
     }
@@ -48,11 +48,14 @@ impl Stalls {
     /// The length of all recent stalls but the longest, including one that has not ended. They are
     /// judged by the present round trip, so the first probes of a longer route soon cease to count.
     pub(super) fn total(&self, usual: Duration, now: Instant) -> Duration {
-        let recent = self.slow.iter().filter(|(end, _)| now < *end + MEMORY);
+        let recent = self
+            .slow
+            .iter()
+            .filter(|(end, _)| now < *end + STALL_LIFETIME);
         let waiting = self.unanswered.map(|sent| now - sent);
         let times = recent.map(|(_, took)| *took).chain(waiting);
 
-        let late = times.filter(|took| *took > 2 * usual + STALL);
+        let late = times.filter(|took| *took > 2 * usual + STALL_THRESHOLD);
         let stalls = late.map(|took| took - usual);
         stalls.clone().sum::<Duration>() - stalls.max().unwrap_or_default()
     }

@@ -153,7 +153,7 @@ impl Limits {
             .requests_per_second
             .unwrap_or(DEFAULT_REQUESTS_PER_SECOND);
         let cost = Duration::from_secs(1) / rate.max(1);
-        if !usage.rate.wait(cost, BURST, now).is_zero() {
+        if !usage.rate.wait(cost, BURST_WINDOW, now).is_zero() {
             return Err(too_fast(&application.name, rate));
         }
         let Ok(permit) = Arc::clone(&usage.open).try_acquire_owned() else {
@@ -209,7 +209,7 @@ fn too_fast(name: &str, rate: u32) -> AdminError {
 }
 
 /// An application may make the requests of this time at once.
-const BURST: Duration = Duration::from_secs(2);
+const BURST_WINDOW: Duration = Duration::from_secs(2);
 /// The requests of one application that wait for their answers.
 const MAX_OPEN_REQUESTS: usize = 256;
 /// The requests of one application that run at the same time, since each may hash a password or

@@ -41,7 +41,7 @@ const MAX_BYTES: usize = 64 * 1024;
 /// More than any change of membership takes.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a member may take to learn that the leader has removed itself, and how often it looks.
-const REMOVAL: Duration = Duration::from_secs(5);
+const REMOVAL_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Fulfils a request here, or forwards it to the leader.
@@ -98,7 +98,7 @@ async fn sees_removed(consensus: &Consensus, id: u64) -> bool {
             sleep(POLL_INTERVAL).await;
         }
     };
-    timeout(REMOVAL, removed).await.is_ok()
+    timeout(REMOVAL_TIMEOUT, removed).await.is_ok()
 }
 
 async fn fulfil_for_peer(node: &Node, body: &[u8]) -> Bytes {

@@ -31,7 +31,7 @@ use crate::node::Node;
 
 /// The name of a record is this, the node, its run, and a number.
 pub(super) const PREFIX: &str = "unfinished request ";
-const PERIOD: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 static NEXT_NUMBER: AtomicU64 = AtomicU64::new(0);
 
@@ -82,7 +82,7 @@ pub(super) async fn run_to_end(
 pub(crate) async fn finish_orphans(node: &Node) {
     let state = &Writer::new(node);
     loop {
-        ticks::next(PERIOD).await;
+        ticks::next(CHECK_INTERVAL).await;
         let leads = || node.consensus.leader() == Some(node.consensus.local.id);
         if leads() && !orphans(node).is_empty() {
             node.streams.contact.caught_up().await;

@@ -18,9 +18,9 @@ use crate::ports::upload::bucket::{Bucket, SEALED_FOR, unseal_with_style};
 use crate::ports::upload::limits::limits_of;
 
 /// The time for all requests that try a bucket.
-const PROBE: Duration = Duration::from_secs(20);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The time for asking whether a bucket has files.
-const LISTING: Duration = Duration::from_secs(4);
+const LISTING_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The command that makes these the settings, unless they are that already. A bucket that is
 /// not in use is tried first. An empty key stands for the last one.
@@ -116,7 +116,10 @@ async fn require_copied_files(
     let root = keys.root();
     let has_files = async |settings, style| {
         let bucket = Bucket::new(settings, style).ok()?;
-        let listed = timeout(LISTING, bucket.list(&root)).await.ok()?.ok()?;
+        let listed = timeout(LISTING_TIMEOUT, bucket.list(&root))
+            .await
+            .ok()?
+            .ok()?;
         Some(!listed.is_empty())
     };
     if has_files(new, style).await == Some(false) && has_files(&old, old_style).await == Some(true)
@@ -166,7 +169,7 @@ async fn probe(settings: &UploadBucket, level: Level) -> Result<Option<Style>, A
         }
     };
 
-    let tried = timeout(PROBE, both).await;
+    let tried = timeout(PROBE_TIMEOUT, both).await;
     let tried = tried.unwrap_or_else(|_| Err(format!("the bucket test {TIMED_OUT}")));
     tried.map_err(|fault| {
         let message = format!("upload.bucket: {} at {} cannot be used: {fault}", settings.name, settings.endpoint);

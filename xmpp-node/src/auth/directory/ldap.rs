@@ -4,8 +4,9 @@
 //! another.
 //!
 //! Bounds: a log-in begins with the address that has last answered. It gives each request
-//! [`TIMEOUT`], and each address [`LOGIN`]. It tries no further address after [`LOGIN`], after
-//! [`MAX_REFUSALS`] servers have refused, or after it has sent the user's password.
+//! [`TIMEOUT`], and each address [`LOGIN_TIMEOUT`]. It tries no further address after
+//! [`LOGIN_TIMEOUT`], after [`MAX_REFUSALS`] servers have refused, or after it has sent the user's
+//! password.
 
 #![allow(
     clippy::disallowed_types,
@@ -45,12 +46,12 @@ pub(super) use self::session::{Entry, Found, Session, is_chosen_id};
 use super::{Answer, Failure, authorities, fault};
 
 const MAX_REFUSALS: usize = 3;
-const LOGIN: Duration = Duration::from_secs(9);
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(9);
 const TIMEOUT: Duration = Duration::from_secs(4);
 /// How long a trial may take at one server.
-const TRIAL: Duration = Duration::from_secs(10);
+const TRIAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a listing may pause.
-const LISTING: Duration = Duration::from_secs(15);
+const LISTING_TIMEOUT: Duration = Duration::from_secs(15);
 
 pub(super) struct Ldap {
     /// The settings, with the filters for groups in brackets.
@@ -115,11 +116,11 @@ impl Ldap {
         // A wrong password that is sent again counts twice towards the user's lockout.
         let began = Instant::now();
         let is_sent = AtomicBool::new(false);
-        let is_too_late = || began.elapsed() >= LOGIN || is_sent.load(Ordering::Relaxed);
+        let is_too_late = || began.elapsed() >= LOGIN_TIMEOUT || is_sent.load(Ordering::Relaxed);
         let check = |session| log_in(session, local, password, &is_sent);
         let answer = self.in_turn(is_too_late, |url, address| {
             within(
-                Instant::now() + LOGIN,
+                Instant::now() + LOGIN_TIMEOUT,
                 url,
                 self.at(url, address, Purpose::Login, check),
             )
@@ -188,7 +189,7 @@ impl Ldap {
 
     /// Connects to all addresses, and tries the settings at the first that answers.
     async fn try_server(&self, server: &Server, binds: &Binds) -> DirectoryReport {
-        let deadline = Instant::now() + TRIAL;
+        let deadline = Instant::now() + TRIAL_TIMEOUT;
         let url = server.url.as_str();
         let mut report = DirectoryReport::default();
         let addresses = server.addresses().await.unwrap_or_else(|fault| {
@@ -325,7 +326,7 @@ impl Ldap {
                     handle,
                     timeout: match purpose {
                         Purpose::Login => TIMEOUT,
-                        Purpose::Listing | Purpose::Trial(_) => LISTING,
+                        Purpose::Listing | Purpose::Trial(_) => LISTING_TIMEOUT,
                     },
                     domain: OnceCell::new(),
                 })

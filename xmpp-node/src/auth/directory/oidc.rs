@@ -45,7 +45,7 @@ use super::{Directory, Kind, Person, Users, clean, fault};
 use crate::auth::jwt::{TokenError, Tokens};
 
 /// How often the keys are fetched.
-const REFRESH: Duration = Duration::from_secs(60);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(60);
 /// The first and the longest delay after a fetch that has failed.
 const MIN_RETRY: Duration = Duration::from_secs(2);
 const MAX_RETRY: Duration = Duration::from_secs(30);
@@ -202,7 +202,7 @@ impl Directory {
                 failures = failures.saturating_add(1);
             } else {
                 failures = 0;
-                sleep(REFRESH).await;
+                sleep(REFRESH_INTERVAL).await;
             }
         }
     }

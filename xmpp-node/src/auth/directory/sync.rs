@@ -18,7 +18,7 @@ use super::users::Users;
 use super::{Directory, Kind};
 
 /// The longest time until a call that has failed is repeated.
-const RETRY: Duration = Duration::from_secs(30);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(30);
 
 impl Directory {
     pub(crate) async fn sync(&self, users: Users<'_>, consensus: &Consensus) {
@@ -39,7 +39,7 @@ impl Directory {
             return self.refresh_keys(oidc).await;
         }
         loop {
-            sleep(RETRY).await;
+            sleep(MAX_RETRY_DELAY).await;
             if self.fault.lock().is_some() {
                 self.try_out_in_use().await;
             }
@@ -76,7 +76,7 @@ impl Directory {
                 *suspect_listing.lock() = SuspectListing::default();
                 ldap.period()
             } else {
-                ldap.period().min(RETRY)
+                ldap.period().min(MAX_RETRY_DELAY)
             };
             consensus.note_duty(LeaderDuty::Directory(self.domain.clone()), outcome.is_err());
             self.compared(outcome);

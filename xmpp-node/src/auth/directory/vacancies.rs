@@ -51,7 +51,7 @@ impl Directory {
             Kind::Ldap(_) if !is_reachable => return None,
             Kind::Ldap(ldap) => {
                 let search = ldap.at_any_server(|it| async move { it.shared_group_ids().await });
-                let ids = timeout(SEARCH, search).await.ok()?.ok()?;
+                let ids = timeout(SEARCH_TIMEOUT, search).await.ok()?.ok()?;
                 lost.retain(|(_, it)| !ids.contains(&it.id));
             }
             Kind::Oidc(oidc) => {
@@ -94,6 +94,6 @@ impl Directory {
 }
 
 /// How long the search for groups may prolong a trial.
-const SEARCH: Duration = Duration::from_secs(3);
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(3);
 /// The most groups in a report.
 const MAX_REPORTED_GROUPS: usize = 100;

@@ -8,7 +8,7 @@
 //! |---|---|
 //! | a request | see [`crate::auth::http_client`]; three redirections |
 //! | how long keys are kept | `max-age` of the answer, within [`LIFETIME`] |
-//! | requests for one URL, which anybody can cause by an unknown `kid` or a wrong signature | one in [`PAUSE`]; after a failure, one in [`RETRY`] for a key that is missing |
+//! | requests for one URL, which anybody can cause by an unknown `kid` or a wrong signature | one in [`FETCH_INTERVAL`]; after a failure, one in [`RETRY_DELAY`] for a key that is missing |
 //! | files of a key server that have no key yet | [`MAX_UNKNOWN_FILES`] in the same time |
 //! | files of a key server with keys | [`MAX_FILES`] |
 
@@ -30,8 +30,8 @@ use crate::auth::outage::{Outage, Unanswered};
 
 /// The bounds of how long keys are kept, in seconds.
 const LIFETIME: RangeInclusive<u64> = 60..=6 * 3600;
-const PAUSE: Duration = Duration::from_secs(10);
-const RETRY: Duration = Duration::from_secs(1);
+const FETCH_INTERVAL: Duration = Duration::from_secs(10);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 const MAX_UNKNOWN_FILES: usize = 64;
 const MAX_FILES: usize = 128;
 
@@ -83,7 +83,7 @@ impl Known {
     }
 
     fn is_retry_due(&self, kid: Option<&str>) -> bool {
-        !self.has_key(kid) && self.failed.is_some_and(|it| it.elapsed() >= RETRY)
+        !self.has_key(kid) && self.failed.is_some_and(|it| it.elapsed() >= RETRY_DELAY)
     }
 
     fn is_due(&self, kid: Option<&str>, cached: Cached) -> bool {
@@ -167,7 +167,7 @@ impl Remote {
         let fetched = self.fetch(&url).await;
         *self.last_error.lock() = fetched.as_ref().err().cloned();
         let mut known = file.known.lock();
-        known.next = Some(Instant::now() + PAUSE);
+        known.next = Some(Instant::now() + FETCH_INTERVAL);
         known.failed = fetched.is_err().then(Instant::now);
         match fetched {
             Ok(keys) => known.keys = keys,
@@ -268,7 +268,7 @@ mod tests {
         let keys = Arc::new(keys::single(b"any").expect("a key"));
         let due = |pause| {
             let known = Known {
-                keys: Some((Arc::clone(&keys), Instant::now() + 100 * PAUSE)),
+                keys: Some((Arc::clone(&keys), Instant::now() + 100 * FETCH_INTERVAL)),
                 next: Some(Instant::now() + pause),
                 failed: None,
             };
@@ -276,6 +276,6 @@ mod tests {
         };
 
         assert_eq!(due(Duration::ZERO), [false, true]);
-        assert_eq!(due(10 * PAUSE), [false, false]);
+        assert_eq!(due(10 * FETCH_INTERVAL), [false, false]);
     }
 }

@@ -4,7 +4,7 @@ use tokio::time::Instant;
 use xmpp_core::error::StreamCondition;
 use xmpp_core::framer::Frame;
 use xmpp_core::router::{Command, MAX_OPEN_REQUESTS, Poll};
-use xmpp_core::stream::bosh::{self, INACTIVITY, Purpose};
+use xmpp_core::stream::bosh::{self, INACTIVITY_TIMEOUT, Purpose};
 use xmpp_core::stream::{Action, Input};
 
 use super::PolledStream;
@@ -161,7 +161,7 @@ impl PolledStream {
 
         if self.login.take().is_some() {
             // A client notices a silent node only when a request has had its time.
-            let seconds = u32::from(wait) + INACTIVITY.as_secs() as u32;
+            let seconds = u32::from(wait) + INACTIVITY_TIMEOUT.as_secs() as u32;
             proposals.propose(&Command::DetachTimeout {
                 session,
                 stream,

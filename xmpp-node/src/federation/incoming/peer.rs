@@ -20,7 +20,7 @@ use crate::federation::Federation;
 use crate::federation::trust::{Side, Trust, UntrustedCertificate, Verified};
 
 /// How long a new stream waits for the newest state before it uses the one that this node has.
-const CATCH_UP: Duration = Duration::from_secs(1);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) struct Peer {
     pub(super) federation: Arc<Federation>,
@@ -65,7 +65,11 @@ impl Peer {
         self.verify().await;
         if self.verified.as_ref().is_ok_and(Verified::is_trusted) {
             let contact = &self.federation.context.contact;
-            let _ = timeout(contact.scaled_timeout(CATCH_UP), contact.caught_up()).await;
+            let _ = timeout(
+                contact.scaled_timeout(CATCH_UP_TIMEOUT),
+                contact.caught_up(),
+            )
+            .await;
         }
     }
 

@@ -14,17 +14,17 @@ use xmpp_core::error::StreamCondition;
 use super::Stream;
 
 /// A stream that has had no stanza for this long is idle.
-const IDLE: Duration = Duration::from_secs(1);
+const IDLE_AFTER: Duration = Duration::from_secs(1);
 /// Until then, the node is busy with its other streams and with its leadership, and sees stanzas
 /// late.
-const SETTLING: Duration = Duration::from_millis(250);
+const SETTLING_TIME: Duration = Duration::from_millis(250);
 /// The time after a stanza that is used. A stanza that follows earlier belongs to the same burst.
 const PAUSE: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_millis(4);
 /// The longest wait for a pause.
 const PAUSE_TIMEOUT: Duration = Duration::from_millis(1500);
 /// A server that keeps sending is read for this long. All peers of a floating address wait
 /// meanwhile.
-pub(super) const LONGEST: Duration = Duration::from_secs(5);
+pub(super) const MAX_READING_TIME: Duration = Duration::from_secs(5);
 
 impl Stream {
     /// Begins to end the stream, because the node stops or has no quorum.
@@ -68,12 +68,12 @@ impl Stopping {
     /// When to close the stream, unless another stanza arrives.
     fn close_at(&self, now: Instant) -> Instant {
         let latest = self.since + PAUSE_TIMEOUT;
-        let is_usable = |last| last >= self.since + SETTLING && now <= last + *PAUSE.end();
+        let is_usable = |last| last >= self.since + SETTLING_TIME && now <= last + *PAUSE.end();
         let pause = match self.last_stanza {
             _ if self.is_unacknowledged => latest,
             None => self.since,
             Some(last) if is_usable(last) => last + *PAUSE.start(),
-            Some(last) => last + IDLE,
+            Some(last) => last + IDLE_AFTER,
         };
         pause.clamp(self.since, latest)
     }

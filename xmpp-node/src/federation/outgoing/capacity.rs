@@ -6,8 +6,8 @@
 //!
 //! | Limit reached | What gives way |
 //! |---|---|
-//! | attempts | the oldest attempt that has opened no stream within [`SLOW`], so domains that do not respond cannot keep others waiting |
-//! | links | links of the sender that has the most: idle ones, then busy ones that are older than [`SLOW`]. They close when all that they have written is confirmed |
+//! | attempts | the oldest attempt that has opened no stream within [`SLOW_THRESHOLD`], so domains that do not respond cannot keep others waiting |
+//! | links | links of the sender that has the most: idle ones, then busy ones that are older than [`SLOW_THRESHOLD`]. They close when all that they have written is confirmed |
 
 use std::cmp::Reverse;
 use std::collections::VecDeque;
@@ -21,7 +21,7 @@ use xmpp_base::system::HashMap;
 const MAX_ATTEMPTS: usize = 128;
 /// An attempt looks up both address families of eight targets at once.
 const FILES_PER_ATTEMPT: usize = 16;
-const SLOW: Duration = Duration::from_secs(3);
+const SLOW_THRESHOLD: Duration = Duration::from_secs(3);
 
 /// How a node divides the files for outgoing links. Attempts get at most half of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,7 +49,9 @@ impl Attempts {
     pub(super) fn begin(&mut self, maximum: usize, now: Instant) -> Option<Arc<Notify>> {
         self.0.retain(|(_, slot)| slot.strong_count() > 0);
         if self.0.len() >= maximum {
-            let (_, oldest) = self.0.pop_front_if(|(began, _)| now >= *began + SLOW)?;
+            let (_, oldest) = self
+                .0
+                .pop_front_if(|(began, _)| now >= *began + SLOW_THRESHOLD)?;
             oldest.upgrade().inspect(|it| it.notify_one());
         }
         let slot = Arc::new(Notify::new());
@@ -85,7 +87,9 @@ pub(super) struct Usage {
 
 /// The links that may give way to a route with this round, in the order in which they do.
 pub(super) fn evictable<T>(mut links: Vec<(Usage, T)>, round: usize, now: Instant) -> Vec<T> {
-    links.retain(|(it, _)| it.sender_links >= round && (!it.is_busy || now >= it.began + SLOW));
+    links.retain(|(it, _)| {
+        it.sender_links >= round && (!it.is_busy || now >= it.began + SLOW_THRESHOLD)
+    });
     links.sort_unstable_by_key(|(it, _)| (Reverse(it.sender_links), it.is_busy, it.began));
     links.into_iter().map(|(_, it)| it).collect()
 }
@@ -119,9 +123,9 @@ mod tests {
             all.position(|it| it.notified().now_or_never().is_some())
         };
         slots.pop();
-        slots.extend(attempts.begin(8, now + SLOW));
+        slots.extend(attempts.begin(8, now + SLOW_THRESHOLD));
         assert_eq!((slots.len(), notified(&slots)), (8, None));
-        assert!(attempts.begin(8, now + SLOW).is_some());
+        assert!(attempts.begin(8, now + SLOW_THRESHOLD).is_some());
         assert_eq!(notified(&slots), Some(0));
     }
 

@@ -115,7 +115,7 @@ impl Dialer<'_> {
                     (index, Ok(stream)) => return Some((index, stream)),
                     (index, Err(failure)) => self.record(failures, index, failure),
                 },
-                () = sleep(NEXT_CANDIDATE) => {}
+                () = sleep(NEXT_CANDIDATE_DELAY) => {}
                 () = sleep_until(self.deadline) => {}
             }
         }
@@ -167,5 +167,5 @@ impl Dialer<'_> {
 }
 
 const TIMED_OUT: &str = "no response before the timeout";
-const NEXT_CANDIDATE: Duration = Duration::from_secs(1);
+const NEXT_CANDIDATE_DELAY: Duration = Duration::from_secs(1);
 const MAX_CONNECTIONS: usize = 6;

@@ -147,7 +147,7 @@ pub(super) async fn serve(
             },
             done = link.out.put(&mut writer), if writes => match done {
                 Ok(is_flushed) => link.is_flushed = is_flushed,
-                Err(error) => link.broken = Some((error, link.start.elapsed() + LINGER)),
+                Err(error) => link.broken = Some((error, link.start.elapsed() + LINGER_TIMEOUT)),
             },
             () = attachment.signal.changed() => {}
             () = rows(&mut link.completer) => {}
@@ -169,7 +169,7 @@ pub(super) async fn serve(
             let mut rest = (&mut reader).take(MAX_ALLOWANCE as u64);
             tokio::io::copy(&mut rest, &mut tokio::io::sink()).await
         };
-        let _ = timeout(LINGER, goodbye).await;
+        let _ = timeout(LINGER_TIMEOUT, goodbye).await;
     }
     (end, link.in_flight.written())
 }
@@ -399,4 +399,4 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 const UNANSWERED_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a link that has ended may still read and write.
-const LINGER: Duration = Duration::from_millis(500);
+const LINGER_TIMEOUT: Duration = Duration::from_millis(500);

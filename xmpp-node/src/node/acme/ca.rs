@@ -1,6 +1,6 @@
 //! The connection to the CA: HTTP for `instant_acme`, the account, and the meaning of errors.
 //!
-//! Bounds: a request takes [`TIMEOUT`], and `Retry-After` is at most [`LONGEST_PAUSE`].
+//! Bounds: a request takes [`TIMEOUT`], and `Retry-After` is at most [`MAX_PAUSE_MS`].
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ use crate::auth::http_client::{HttpClient, body, causes};
 const LABEL: &str = "ACME account key";
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// In milliseconds. The longest rate limit of Let's Encrypt lasts a week.
-const LONGEST_PAUSE: u64 = 7 * DAY;
+const MAX_PAUSE_MS: u64 = 7 * DAY;
 
 /// A new account key, sealed.
 pub(crate) fn new_account_key(sealing: &SealingKey) -> anyhow::Result<Vec<u8>> {
@@ -189,7 +189,7 @@ fn pause_of(value: &str, now: u64) -> Option<u64> {
     let pause = seconds
         .map(|it| it.saturating_mul(1000))
         .or_else(until_date)?;
-    Some(pause.min(LONGEST_PAUSE))
+    Some(pause.min(MAX_PAUSE_MS))
 }
 
 #[cfg(test)]
@@ -201,7 +201,7 @@ mod tests {
         for (value, expected) in [
             ("120", Some(120_000)),
             ("Thu, 01 Jan 1970 00:01:00 GMT", Some(59_000)),
-            ("18446744073709551615", Some(LONGEST_PAUSE)),
+            ("18446744073709551615", Some(MAX_PAUSE_MS)),
             ("soon", None),
         ] {
             assert_eq!(pause_of(value, 1000), expected, "{value}");

@@ -23,7 +23,7 @@ use crate::node::Node;
 
 const MAX_JOBS: usize = 16;
 /// The interval between checks for due steps. The first one lets all members open their ports.
-const PERIOD: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Works on all names with the present settings, until it is dropped.
 pub(super) async fn run(node: Arc<Node>) {
@@ -32,7 +32,7 @@ pub(super) async fn run(node: Arc<Node>) {
     };
     let mut jobs: HashMap<String, AbortOnDropHandle<()>> = HashMap::default();
     loop {
-        sleep(PERIOD).await;
+        sleep(CHECK_INTERVAL).await;
         jobs.retain(|_, job| !job.is_finished());
         for (name, is_wanted) in leader.due() {
             if jobs.len() < MAX_JOBS && !jobs.contains_key(&name) {

@@ -28,9 +28,9 @@ use crate::ports::floating;
 
 const MAX_CONNECTIONS: usize = 64;
 /// The pause before an address is tried again.
-const RETRY: Duration = Duration::from_secs(5);
+const RETRY_DELAY: Duration = Duration::from_secs(5);
 /// How long a request for an unknown token waits for this node to catch up.
-const CATCHING_UP: Duration = Duration::from_secs(3);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Why this node does not listen on an address.
 #[derive(Debug, Default)]
@@ -89,7 +89,7 @@ async fn serve_at(
         if node.acme_port_errors.set(address, reported) && !is_shared {
             warn!(%address, %error, "cannot answer ACME challenges");
         }
-        sleep(RETRY).await;
+        sleep(RETRY_DELAY).await;
     };
     node.acme_port_errors.set(address, None);
     info!(%address, "answering ACME challenges");
@@ -125,7 +125,7 @@ async fn respond(
         return Ok(answer);
     }
     // The CA may be faster than this node's copy of the log.
-    let _ = timeout(CATCHING_UP, node.streams.contact.caught_up()).await;
+    let _ = timeout(CATCH_UP_TIMEOUT, node.streams.contact.caught_up()).await;
     answer(&node, &token).ok_or(StatusCode::NOT_FOUND)
 }
 

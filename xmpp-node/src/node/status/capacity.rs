@@ -1,8 +1,8 @@
 //! The capacities in the status: how full each resource is, and how long it lasts ([`history`]).
 //!
-//! A status never waits for a disk. One task reads the store's disk every [`PERIOD`], takes the
-//! daily sample, and saves the history. It also adopts the newest reports on backups and their
-//! volume that another member has, since the backup command reaches only one.
+//! A status never waits for a disk. One task reads the store's disk every [`SAMPLE_INTERVAL`],
+//! takes the daily sample, and saves the history. It also adopts the newest reports on backups and
+//! their volume that another member has, since the backup command reaches only one.
 
 mod backups;
 mod history;
@@ -43,12 +43,12 @@ struct Known {
 }
 
 impl Capacities {
-    /// The time of this node's last backup, as read within the last [`PERIOD`].
+    /// The time of this node's last backup, as read within the last [`SAMPLE_INTERVAL`].
     pub(crate) fn last_backup(&self) -> Option<Timestamp> {
         self.known.lock().last_backup
     }
 
-    /// The memory that is available to this node, as read within the last [`PERIOD`].
+    /// The memory that is available to this node, as read within the last [`SAMPLE_INTERVAL`].
     pub(crate) fn memory_bytes(&self) -> Option<u64> {
         self.known.lock().memory_bytes
     }
@@ -133,7 +133,7 @@ impl Node {
             self.capacities.known.lock().store_free = free.ok().flatten();
             let backup = self.read_last_backup().await;
             self.capacities.known.lock().last_backup = backup;
-            ticks::next(PERIOD).await;
+            ticks::next(SAMPLE_INTERVAL).await;
             let history = self.updated_history();
             if history == saved {
                 continue;
@@ -208,4 +208,4 @@ fn free_on_store_disk(dir: &Path) -> Option<u64> {
     system::free_bytes(&store).ok()
 }
 
-const PERIOD: Duration = Duration::from_secs(5);
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);

@@ -23,11 +23,11 @@ use super::event_sync;
 use super::receiver::{Post, Receiver};
 use crate::node::Node;
 
-const FIRST_RETRY: Duration = Duration::from_secs(1);
-const LONGEST_RETRY: Duration = Duration::from_secs(300);
+const FIRST_RETRY_DELAY: Duration = Duration::from_secs(1);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(300);
 const COMMIT_PERIOD: Duration = Duration::from_secs(1);
 /// The minimum interval between batches. Each read makes the store write, so events should gather.
-const PACE: Duration = Duration::from_millis(10);
+const MIN_BATCH_INTERVAL: Duration = Duration::from_millis(10);
 /// The maximum length of a cause in the state.
 const MAX_CAUSE_BYTES: usize = 500;
 
@@ -105,10 +105,10 @@ impl Task {
             }
 
             match result {
-                Ok(()) => sleep_until(started + PACE).await,
+                Ok(()) => sleep_until(started + MIN_BATCH_INTERVAL).await,
                 Err(cause) => {
                     self.note_failure(cause);
-                    sleep(backoff::delay(FIRST_RETRY, LONGEST_RETRY, failures)).await;
+                    sleep(backoff::delay(FIRST_RETRY_DELAY, MAX_RETRY_DELAY, failures)).await;
                     failures += 1;
                 }
             }

@@ -82,7 +82,7 @@ impl Forwarding {
 
         let end = Instant::now() + longest_pause.saturating_sub(silence);
         while !self.reaches(node) && !self.peers.is_port_closed(node) && Instant::now() < end {
-            sleep(RECONNECT_POLL).await;
+            sleep(RECONNECT_POLL_INTERVAL).await;
         }
         self.reaches(node)
     }
@@ -236,4 +236,4 @@ const MIN_MESSAGE_BYTES: usize = 16 << 10;
 /// How long a node may take to confirm a message.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often a request checks whether a paused owner is back.
-const RECONNECT_POLL: Duration = Duration::from_millis(50);
+const RECONNECT_POLL_INTERVAL: Duration = Duration::from_millis(50);

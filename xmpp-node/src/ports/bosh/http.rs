@@ -7,7 +7,7 @@
 //! | Bound | Value |
 //! |---|---|
 //! | a body | 64 KiB, or `limits.max_stanza_bytes` and [`SLACK_BYTES`] if its start tag names a session with a resource |
-//! | the time for a body | `limits.handshake_timeout`, or [`INACTIVITY`] for such a session |
+//! | the time for a body | `limits.handshake_timeout`, or [`INACTIVITY_TIMEOUT`] for such a session |
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -19,7 +19,7 @@ use hyper::{Response, StatusCode};
 use tokio::sync::Notify;
 use tokio::time::timeout;
 use xmpp_base::runtime::admission::Source;
-use xmpp_core::stream::bosh::{Condition, Head, INACTIVITY, Purpose};
+use xmpp_core::stream::bosh::{Condition, Head, INACTIVITY_TIMEOUT, Purpose};
 
 use super::{Bosh, SessionLocation};
 use crate::connection::polling::Outcome;
@@ -141,7 +141,7 @@ async fn read(body: &mut Incoming, bytes: &mut Vec<u8>, max: usize) -> Option<bo
         }
         Some(false)
     };
-    timeout(INACTIVITY, reading).await.ok()?
+    timeout(INACTIVITY_TIMEOUT, reading).await.ok()?
 }
 
 fn xml(body: String) -> Response<String> {

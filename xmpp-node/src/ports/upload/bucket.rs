@@ -38,9 +38,9 @@ const TIMEOUT: Duration = Duration::from_secs(8);
 const MAX_ANSWER_BYTES: usize = 1 << 20;
 const MAX_LISTED_OBJECTS: usize = 200;
 /// How long a URL for a GET can be used. A player asks it for further ranges.
-const GET_TIME: Duration = Duration::from_secs(3600);
+const GET_URL_LIFETIME: Duration = Duration::from_secs(3600);
 /// How long a URL for a PUT can be used.
-const PUT_TIME: Duration = Duration::from_secs(SLOT_SECONDS);
+const PUT_URL_LIFETIME: Duration = Duration::from_secs(SLOT_SECONDS);
 
 /// A bucket with the means to use it.
 #[derive(Debug)]
@@ -159,7 +159,7 @@ impl Bucket {
             object: &self.object(key),
             query: &[],
             headers: &headers,
-            valid_for: PUT_TIME,
+            valid_for: PUT_URL_LIFETIME,
         })
     }
 
@@ -176,7 +176,7 @@ impl Bucket {
                 ("response-cache-control", headers::CACHING),
             ],
             headers: &[],
-            valid_for: GET_TIME,
+            valid_for: GET_URL_LIFETIME,
         })
     }
 

@@ -21,8 +21,8 @@ use super::bucket::Bucket;
 const SIGNING_PERIOD: Duration = Duration::from_millis(20);
 /// The least time between two checks of the state on any other node, and between those for
 /// deletions.
-const PERIOD: Duration = Duration::from_secs(1);
-/// The longest wait after deletions that have failed. It begins at [`PERIOD`] and doubles.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The longest wait after deletions that have failed. It begins at [`CHECK_INTERVAL`] and doubles.
 const MAX_PAUSE: Duration = Duration::from_secs(300);
 /// The most signatures of one check.
 const MAX_SIGNATURES: usize = 32;
@@ -52,7 +52,7 @@ impl Files {
             let Some((bucket, keys)) = self.led_bucket() else {
                 // Slots may wait already when this node becomes the leader.
                 tokio::select! {
-                    () = ticks::next(PERIOD) => {}
+                    () = ticks::next(CHECK_INTERVAL) => {}
                     Ok(()) = leadership.changed() => applied.mark_changed(),
                 }
                 continue;
@@ -85,7 +85,7 @@ impl Files {
         let mut applied = self.context.applied.index();
         let mut failures = 0;
         while applied.changed().await.is_ok() {
-            sleep(backoff::delay(PERIOD, MAX_PAUSE, failures)).await;
+            sleep(backoff::delay(CHECK_INTERVAL, MAX_PAUSE, failures)).await;
             let next = || {
                 let router = self.context.applied.router();
                 let state = uploads(&router);

@@ -36,7 +36,7 @@ impl Files {
                 let request = self.context.proposals.propose(&update.into());
                 self.context.applied.wait_for(request).await;
             }
-            sleep(PERIOD).await;
+            sleep(CHECK_INTERVAL).await;
         }
     }
 
@@ -57,7 +57,7 @@ impl Files {
 }
 
 /// The least time between two checks.
-const PERIOD: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 #[cfg(test)]
 mod tests {

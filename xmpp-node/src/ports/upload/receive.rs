@@ -2,11 +2,11 @@
 //! a majority has all of them.
 //!
 //! Files yield to stanzas: a node has one part under way, whatever the number of its uploads, and
-//! all nodes together propose about one part in each [`INTERVAL`]. Parts also wait while they would
-//! take more than their share of the journal.
+//! all nodes together propose about one part in each [`PART_INTERVAL`]. Parts also wait while they
+//! would take more than their share of the journal.
 //!
-//! Bounds: [`MAX_CONCURRENT_UPLOADS`] uploads with one part in memory each; [`STALL`] for the
-//! client to send a part, and [`TIMEOUT`] for the cluster to take it.
+//! Bounds: [`MAX_CONCURRENT_UPLOADS`] uploads with one part in memory each; [`STALL_TIMEOUT`] for
+//! the client to send a part, and [`TIMEOUT`] for the cluster to take it.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -24,12 +24,13 @@ use xmpp_core::router::ConfigureError;
 use xmpp_replication::consensus::ConsensusError;
 
 use super::{
-    Client, Files, NOT_FOUND, STALL, UNAVAILABLE, UploadError, Wait, empty, headers, timed_out,
+    Client, Files, NOT_FOUND, STALL_TIMEOUT, UNAVAILABLE, UploadError, Wait, empty, headers,
+    timed_out,
 };
 
 pub(super) const MAX_CONCURRENT_UPLOADS: usize = 256;
 /// This makes 4 MB/s.
-const INTERVAL: Duration = Duration::from_millis(8);
+const PART_INTERVAL: Duration = Duration::from_millis(8);
 /// A node waits for at most so many intervals. It may have counted the parts of others for hours.
 const MAX_INTERVALS: u64 = 8;
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -88,7 +89,7 @@ impl Files {
         for index in (0..u16::MAX).take_while(|it| head.part_bytes(*it) > 0) {
             let is_last = head.part_bytes(index + 1) == 0;
             let part = timeout(
-                STALL,
+                STALL_TIMEOUT,
                 read(body, &mut rest, head.part_bytes(index), is_last),
             )
             .await;
@@ -145,7 +146,7 @@ impl Files {
             let decided = self.consensus.configure(&part.clone().into()).await;
             let parts = uploads(&applied.router()).parts();
             let intervals = parts.saturating_sub(pace.seen).clamp(1, MAX_INTERVALS);
-            pace.next = Some(began + INTERVAL * intervals as u32);
+            pace.next = Some(began + PART_INTERVAL * intervals as u32);
             pace.seen = parts;
             // Another node has taken the space meanwhile.
             if !matches!(decided, Err(ConsensusError::Refused(ConfigureError::Full))) {

@@ -1,7 +1,8 @@
 //! The GET and the HEAD of a file.
 //!
 //! Bounds: [`MAX_CONCURRENT_DOWNLOADS`] downloads with [`PAGE_PARTS`] parts in memory each, and two
-//! more on their way to the socket. A client that takes no part for [`STALL`] loses its download.
+//! more on their way to the socket. A client that takes no part for [`STALL_TIMEOUT`] loses its
+//! download.
 
 use std::io;
 use std::ops::Range;
@@ -17,7 +18,7 @@ use tokio::sync::mpsc;
 use xmpp_core::modules::upload::{FileId, Head, Keys, PART_BYTES, is_hidden};
 
 use super::headers::{self, RequestedRange};
-use super::{Client, Files, NOT_FOUND, STALL, UNAVAILABLE, UploadError, empty};
+use super::{Client, Files, NOT_FOUND, STALL_TIMEOUT, UNAVAILABLE, UploadError, empty};
 
 pub(super) const MAX_CONCURRENT_DOWNLOADS: usize = 256;
 const PAGE_PARTS: u64 = 4;
@@ -88,7 +89,7 @@ impl Files {
                 for part in page {
                     let bytes = part.len();
                     sender
-                        .send_timeout(Ok::<_, io::Error>(part), STALL)
+                        .send_timeout(Ok::<_, io::Error>(part), STALL_TIMEOUT)
                         .await
                         .ok()?;
                     files.context.metrics.upload.sent(bytes);

@@ -19,7 +19,7 @@ use super::MAX_FRAME_BYTES;
 use crate::store::backend::{Backend, Location, Server};
 use crate::store::embedded::Embedded;
 use crate::store::external::Login;
-use crate::store::writer::RETRY;
+use crate::store::writer::RETRY_DELAY;
 
 /// A file in the node's directory with the epoch of a restore into PostgreSQL that has not ended.
 const UNFINISHED: &str = "unfinished-restore";
@@ -170,7 +170,7 @@ fn retried(work: impl Fn() -> Result<u64, Error>) -> Result<u64, Error> {
     let began = Instant::now();
     loop {
         match work() {
-            Err(Error::Failed(_)) if began.elapsed() < RETRY_TIMEOUT => thread::sleep(RETRY),
+            Err(Error::Failed(_)) if began.elapsed() < RETRY_TIMEOUT => thread::sleep(RETRY_DELAY),
             done => return done,
         }
     }

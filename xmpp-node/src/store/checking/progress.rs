@@ -44,7 +44,7 @@ impl Progress {
             return Duration::ZERO;
         };
 
-        let mut due = last.started.unix_ms() + PERIOD;
+        let mut due = last.started.unix_ms() + PASS_INTERVAL;
         if last.uncompared > 0 && !is_alone {
             due = due.min(last.ended.unix_ms() + HOUR);
         }
@@ -88,14 +88,14 @@ impl Progress {
             checked: self.tally.records,
             passes: self.passes,
             last: self.last,
-            overdue: since.is_some_and(|it| it.unix_ms() + 3 * PERIOD < now.unix_ms()),
+            overdue: since.is_some_and(|it| it.unix_ms() + 3 * PASS_INTERVAL < now.unix_ms()),
         }
     }
 }
 
 const HOUR: u64 = 3_600_000;
 /// The time from the start of one pass to that of the next.
-const PERIOD: u64 = 24 * HOUR;
+const PASS_INTERVAL: u64 = 24 * HOUR;
 
 #[cfg(test)]
 mod tests {

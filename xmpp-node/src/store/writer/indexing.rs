@@ -15,11 +15,11 @@ use xmpp_store::Error;
 use crate::store::Store;
 
 /// The minimum time between the end of one run and the next.
-const PERIOD: Duration = Duration::from_secs(1);
+const MIN_RUN_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after a failure, and between two checks of the level.
-const RETRY: Duration = Duration::from_secs(10);
+const RETRY_DELAY: Duration = Duration::from_secs(10);
 /// A run that takes longer is logged.
-const LONG: Duration = Duration::from_secs(30);
+const LONG_RUN_THRESHOLD: Duration = Duration::from_secs(30);
 
 /// See the module documentation.
 pub(in crate::store) struct Indexing {
@@ -68,7 +68,7 @@ impl Indexing {
         if self.has_work {
             return Some(self.next);
         }
-        self.awaits_level.then(|| self.next + RETRY)
+        self.awaits_level.then(|| self.next + RETRY_DELAY)
     }
 
     /// Runs `step` if it is due. Returns its error, which is already logged.
@@ -83,7 +83,7 @@ impl Indexing {
         }
         let level = store.applied.router().level();
         if level < Level::ARCHIVE_INDEX {
-            self.next = began + RETRY;
+            self.next = began + RETRY_DELAY;
             return None;
         }
         let result = step.await;
@@ -92,13 +92,13 @@ impl Indexing {
             Ok(true) => {
                 self.next = now + (now - began);
                 self.has_work = true;
-                let is_long = now - *self.since.get_or_insert(began) >= LONG;
+                let is_long = now - *self.since.get_or_insert(began) >= LONG_RUN_THRESHOLD;
                 if is_long && self.logged.replace(Logged::Running) != Some(Logged::Running) {
                     info!("indexing the archives; some queries are slower until this is complete");
                 }
             }
             Ok(false) => {
-                self.next = now + PERIOD;
+                self.next = now + MIN_RUN_INTERVAL;
                 self.has_work = false;
                 self.awaits_level = level < Level::STORE_SUMMARIES;
                 self.since = None;
@@ -107,7 +107,7 @@ impl Indexing {
                 }
             }
             Err(error) => {
-                self.next = now + RETRY;
+                self.next = now + RETRY_DELAY;
                 self.since = None;
                 if self.logged.replace(Logged::Paused) != Some(Logged::Paused) {
                     warn!(%error, "indexing of the archives is paused; some queries are slower until it resumes");

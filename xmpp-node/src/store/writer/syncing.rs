@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::{MIN_BATCH_RECORDS, PERIOD};
+use super::{GATHER_INTERVAL, MIN_BATCH_RECORDS};
 
 /// See the module documentation.
 pub(super) struct Syncing {
@@ -39,20 +39,20 @@ impl Syncing {
 
         let is_large = end >= self.cursor + MIN_BATCH_RECORDS;
         let interval = if is_journal_filling || is_large {
-            PERIOD / 2
-        } else if now >= self.end.1 + QUIET {
-            SHORT
+            GATHER_INTERVAL / 2
+        } else if now >= self.end.1 + QUIET_PERIOD {
+            SHORT_INTERVAL
         } else {
-            LONG
+            LONG_INTERVAL
         };
         now >= self.at + interval
     }
 }
 
 // Each is a little less than a multiple of the period, so that a late tick does not add one.
-const QUIET: Duration = Duration::from_millis(650);
-const SHORT: Duration = Duration::from_millis(900);
-const LONG: Duration = Duration::from_millis(4900);
+const QUIET_PERIOD: Duration = Duration::from_millis(650);
+const SHORT_INTERVAL: Duration = Duration::from_millis(900);
+const LONG_INTERVAL: Duration = Duration::from_millis(4900);
 
 #[cfg(test)]
 mod tests {
@@ -71,7 +71,7 @@ mod tests {
             let mut syncing = Syncing::new(0, start);
             let due = (1..99_u32).find(|&tick| {
                 let end = per_tick * u64::from(tick.min(busy_ticks));
-                syncing.is_due(end, is_filling, start + PERIOD * tick)
+                syncing.is_due(end, is_filling, start + GATHER_INTERVAL * tick)
             });
             assert_eq!(due, Some(expected));
         }

@@ -9,15 +9,15 @@ use std::collections::BTreeSet;
 use tokio::time::Instant;
 use xmpp_base::runtime::ticks;
 
-use super::PERIOD;
+use super::GATHER_INTERVAL;
 
-/// When the next turn of a member begins. Each voter has one in every [`PERIOD`].
+/// When the next turn of a member begins. Each voter has one in every [`GATHER_INTERVAL`].
 pub(super) fn next(now: Instant, voters: &BTreeSet<u64>, member: u64) -> Instant {
     let rank = voters.range(..member).count() as u32;
-    let offset = (PERIOD * rank)
+    let offset = (GATHER_INTERVAL * rank)
         .checked_div(voters.len() as u32)
         .unwrap_or_default();
-    ticks::last_before(now + (PERIOD - offset), PERIOD) + offset
+    ticks::last_before(now + (GATHER_INTERVAL - offset), GATHER_INTERVAL) + offset
 }
 
 #[cfg(test)]
@@ -28,7 +28,7 @@ mod tests {
 
     #[test]
     fn voters_share_each_period_evenly() {
-        let start = ticks::last_before(Instant::now() + 2 * PERIOD, PERIOD);
+        let start = ticks::last_before(Instant::now() + 2 * GATHER_INTERVAL, GATHER_INTERVAL);
         let cases: [(&[u64], u64, [u128; 3]); 5] = [
             (&[], 0, [250, 250, 250]),
             (&[1, 5, 9], 0, [250, 83, 166]),

@@ -10,7 +10,7 @@ use crate::Error;
 use crate::shared::Owner;
 
 /// The server has no time limit for a client that falls silent within a message. After
-/// [`super::CALL`], nobody waits for its transaction.
+/// [`super::CALL_TIMEOUT`], nobody waits for its transaction.
 const END_ABANDONED: &str = "ROLLBACK; SELECT pg_terminate_backend(pid) FROM pg_stat_activity
     WHERE usename = current_user AND datname = current_database() AND wait_event_type = 'Client' AND xact_start < now() - interval '15s'
     AND pid IN (SELECT pid FROM pg_locks WHERE relation = 'xmpp_store'::regclass AND mode = 'RowShareLock')";

@@ -13,7 +13,7 @@ use super::candidates::{Candidates, Part};
 use super::connection::CallError;
 use super::schema::{self, REPLACE, VISIBLE, signed, tag, unsigned, within};
 use crate::index::{Range, RowPosition, Term};
-use crate::{BATCH_BYTES, Batch, QUERY_TIME, Selection};
+use crate::{BATCH_BYTES, Batch, MAX_QUERY_TIME, Selection};
 
 const MAX_ROWS: usize = 2000;
 
@@ -156,7 +156,7 @@ pub(super) async fn query(
         collection: query.collection,
         cursor,
         is_upgraded,
-        end: Instant::now() + QUERY_TIME,
+        end: Instant::now() + MAX_QUERY_TIME,
     };
     match reader.select(&mut selection).await {
         Ok(()) => Ok(Ok(selection.page())),

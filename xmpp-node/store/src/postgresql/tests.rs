@@ -308,7 +308,7 @@ fn a_silent_server_ends_a_call() {
 
 /// The pages that a query fetches to return only the oldest row, counting repeated fetches.
 fn pages_to_the_oldest_row(database: &Postgresql, query: &Query) -> u64 {
-    let pages = database.reading((CALL, CALL), async |client, cursor, is_upgraded| {
+    let pages = database.reading((CALL_TIMEOUT, CALL_TIMEOUT), async |client, cursor, is_upgraded| {
         let fetched = "SELECT sum(pg_stat_get_xact_blocks_fetched(oid))::bigint AS pages FROM pg_class WHERE oid >= 16384";
         let before = unsigned(&client.query_typed_one(fetched, &[]).await?, "pages")?;
         let page = reading::query(client, query, cursor, is_upgraded).await?.expect("a page");

@@ -15,7 +15,7 @@ use super::connection::described;
 use super::tls;
 
 /// The default and the maximum of `connect_timeout`.
-const CONNECT: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_CONNECT: Duration = Duration::from_secs(30);
 
 /// What a connection needs.
@@ -165,7 +165,7 @@ impl Server {
         let mut config = without_hosts(&parsed);
         // The driver's default of two hours is longer than firewalls remember a connection.
         if !url.contains("keepalives_idle") {
-            config.keepalives_idle(KEEPALIVE);
+            config.keepalives_idle(KEEPALIVE_DELAY);
         }
         config.ssl_mode(match mode {
             "disable" => SslMode::Disable,
@@ -187,7 +187,7 @@ impl Server {
             hosts: hosts(&parsed, parameters.ports)?,
             timeout: parsed
                 .get_connect_timeout()
-                .map_or(CONNECT, |it| MAX_CONNECT.min(*it)),
+                .map_or(CONNECT_TIMEOUT, |it| MAX_CONNECT.min(*it)),
             tls: tls::connector(&parameters.tls, ca)?,
         })
     }
@@ -253,7 +253,7 @@ fn without_hosts(parsed: &Config) -> Config {
     config
 }
 
-const KEEPALIVE: Duration = Duration::from_secs(60);
+const KEEPALIVE_DELAY: Duration = Duration::from_secs(60);
 
 #[cfg(test)]
 mod tests {

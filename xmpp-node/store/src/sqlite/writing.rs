@@ -9,7 +9,7 @@ use xmpp_core::modules::store::{Change, Collection, Content, Record, Row};
 use super::places::{self, Place, PlaceWriter};
 use super::purging::{pack, purge_collections, purge_times, shrink};
 use super::{
-    BUSY, Writer, bursts, checksum, content_key, cursor, documents, indexing, is_latest,
+    BUSY_TIMEOUT, Writer, bursts, checksum, content_key, cursor, documents, indexing, is_latest,
     is_upgraded, key, signed, tag_key,
 };
 use crate::{Batch, Error};
@@ -199,7 +199,7 @@ impl Writer {
             return Ok(true);
         }
         drop(transaction);
-        self.has_remains = self.has_remains && !self.truncate(BUSY)?;
+        self.has_remains = self.has_remains && !self.truncate(BUSY_TIMEOUT)?;
         Ok(self.has_remains)
     }
 
@@ -212,7 +212,7 @@ impl Writer {
             .query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |it| {
                 it.get::<_, bool>(0)
             });
-        self.connection.busy_timeout(BUSY)?;
+        self.connection.busy_timeout(BUSY_TIMEOUT)?;
         Ok(!is_busy?)
     }
 }

@@ -15,7 +15,10 @@ pub struct Repeats {
 impl Repeats {
     /// Counts the message. If a line is due, returns how many were left out since the last one.
     pub fn tell(&mut self) -> Option<u32> {
-        if self.told.is_some_and(|told| told.elapsed() < TELL_AGAIN) {
+        if self
+            .told
+            .is_some_and(|told| told.elapsed() < REPEAT_INTERVAL)
+        {
             self.unsaid += 1;
             return None;
         }
@@ -24,4 +27,4 @@ impl Repeats {
     }
 }
 
-const TELL_AGAIN: Duration = Duration::from_secs(60);
+const REPEAT_INTERVAL: Duration = Duration::from_secs(60);

@@ -108,7 +108,10 @@ pub(super) async fn log_in(
             let mark = site.0.passwords.mark(&name).unwrap_or_default();
             // The name contains a part of the mark, since browsers share cookies between ports.
             let of_mark = format!("{MARK}{}", mark.get(..8).unwrap_or_default());
-            let cookies = [set(cookie, &token, seconds), set(&of_mark, &mark, KNOWN)];
+            let cookies = [
+                set(cookie, &token, seconds),
+                set(&of_mark, &mark, KNOWN_BROWSER_SECONDS),
+            ];
             (AppendHeaders(cookies), destination.redirect()).into_response()
         }
         Err((status, fault)) => (status, site.log_in_form(&name, Some(&fault))).into_response(),
@@ -215,6 +218,6 @@ impl Site {
 /// Prefix of the cookies that mark known browsers.
 const MARK: &str = "__Host-known-";
 /// Lifetime of the cookies that mark known browsers, in seconds.
-const KNOWN: u64 = 365 * 86_400;
+const KNOWN_BROWSER_SECONDS: u64 = 365 * 86_400;
 /// The largest body of a log-in request.
 const MAX_LOG_IN_BYTES: usize = 8 * 1024;

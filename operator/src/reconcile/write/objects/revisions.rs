@@ -15,7 +15,7 @@ use crate::plan::revision::{Facts, Phase, Revision, Revisions, Rollout, oldest_r
 use crate::plan::update::window;
 use crate::reconcile::{Done, ReconcileContext, ReconcileError, Reconciler, Result};
 
-const END_POLL: Duration = Duration::from_millis(100);
+const END_POLL_INTERVAL: Duration = Duration::from_millis(100);
 const END_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Reconciler {
@@ -189,7 +189,7 @@ impl Reconciler {
             while let Ok(Some(pod)) = self.access.find("Pod", namespace, name).await
                 && pod.uid() == uid
             {
-                sleep(END_POLL).await;
+                sleep(END_POLL_INTERVAL).await;
             }
         };
         // The watch reports a pod that takes longer.

@@ -12,7 +12,7 @@ use crate::model::cluster::Cluster;
 
 /// Time after the start of the operator in which no update begins. A cluster whose pods were being
 /// replaced when the last operator stopped acquires the lock again meanwhile.
-const SETTLING: Duration = Duration::from_secs(30);
+const SETTLING_DELAY: Duration = Duration::from_secs(30);
 
 /// The lock that a cluster holds during its automatic update. Clones share it.
 #[derive(Clone, Debug)]
@@ -65,7 +65,7 @@ impl UpdateLock {
                 return Err(format!("once {namespace}/{name} is updated"));
             }
             (Some(_), Progress::Idle) => *holder = None,
-            (None, Progress::Pending) if self.since.elapsed() < SETTLING => {
+            (None, Progress::Pending) if self.since.elapsed() < SETTLING_DELAY => {
                 return Err("once the operator has checked all clusters".to_owned());
             }
             (None, Progress::Pending | Progress::Rolling) => {
@@ -115,7 +115,7 @@ mod tests {
     async fn clusters_update_themselves_one_after_another() {
         let (one, two) = two();
         let lock = UpdateLock::default();
-        tokio::time::advance(SETTLING).await;
+        tokio::time::advance(SETTLING_DELAY).await;
         let may = |cluster, progress| lock.try_acquire(cluster, progress).is_ok();
         assert!(may(&two, Idle), "it has nothing to do");
         assert!(may(&two, Recovering), "it has nothing to do either");
@@ -143,7 +143,7 @@ mod tests {
         let lock = UpdateLock::default();
         assert!(lock.try_acquire(&two, Pending).is_err());
         assert!(lock.try_acquire(&one, Rolling).is_ok());
-        tokio::time::advance(SETTLING).await;
+        tokio::time::advance(SETTLING_DELAY).await;
         assert!(lock.try_acquire(&two, Pending).is_err());
         assert!(lock.try_acquire(&one, Idle).is_ok());
         assert!(lock.try_acquire(&two, Pending).is_ok());

@@ -1,8 +1,8 @@
 //! Why clients were kept out, for the log, the status and the doctor.
 //!
 //! There is one record for each cause. The log gets a line for the first refusal of a record, and
-//! then at most one in each [`QUIET_MS`], which counts those that were left out. So a flood for one
-//! cause never hides another cause.
+//! then at most one in each [`MIN_LINE_INTERVAL_MS`], which counts those that were left out. So a
+//! flood for one cause never hides another cause.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use xmpp_node_api::time::Timestamp;
 use crate::runtime::admission::Source;
 
 /// The least time between two lines for one cause, in milliseconds.
-const QUIET_MS: u64 = 10_000;
+const MIN_LINE_INTERVAL_MS: u64 = 10_000;
 
 /// See the module documentation.
 #[derive(Debug, Default)]
@@ -45,7 +45,7 @@ impl ClientRefusals {
             .map_or((now, 0, 0, None), |Record { refusal, told }| {
                 (refusal.since, refusal.count, refusal.logins, told)
             });
-        let tells = told.is_none_or(|(at, _)| now.unix_ms().abs_diff(at) >= QUIET_MS);
+        let tells = told.is_none_or(|(at, _)| now.unix_ms().abs_diff(at) >= MIN_LINE_INTERVAL_MS);
         let refusal = ClientRefusal {
             cause,
             detail: detail.to_owned(),

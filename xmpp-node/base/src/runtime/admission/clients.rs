@@ -10,7 +10,7 @@
 //! - A source gets a permit only while more are free than it has. So one source has half of them at
 //!   most, and several leave some free.
 //! - If none is free all the same, a source without a permit takes one from a client that is
-//!   [`SLOW`], of the source that has the most.
+//!   [`SLOW_THRESHOLD`], of the source that has the most.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -119,7 +119,8 @@ impl Clients {
         let several = self.sources.iter().filter(|(_, own)| own.placed.len() > 1);
         let slow = several.filter_map(|(source, own)| {
             let mut placed = own.placed.iter();
-            let (number, _) = placed.find(|(_, client)| client.stopwatch.used() >= SLOW)?;
+            let (number, _) =
+                placed.find(|(_, client)| client.stopwatch.used() >= SLOW_THRESHOLD)?;
             Some((Reverse(own.placed.len()), *number, *source))
         });
         slow.min().map(|(_, number, source)| (source, number))
@@ -173,4 +174,4 @@ impl Clients {
 
 /// A client is slow when it has used so much time of its own. Most log in sooner, so the clients of
 /// a crowd seldom take each other's permits.
-pub(super) const SLOW: Duration = Duration::from_secs(1);
+pub(super) const SLOW_THRESHOLD: Duration = Duration::from_secs(1);

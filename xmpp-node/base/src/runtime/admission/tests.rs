@@ -224,9 +224,9 @@ async fn only_a_client_that_is_slow_by_itself_loses_its_slot() {
     let held = held.map(|(number, count)| clients(&admission, source(number), count));
     let all = || held.each_ref().map(|one| states(one)).join(" ");
     let _in_our_queue = held[0][0].1.requester.stopwatch.pause();
-    let displacing = tokio::time::timeout(SLOW * 2, admission.displace_slow());
+    let displacing = tokio::time::timeout(SLOW_THRESHOLD * 2, admission.displace_slow());
     let early = async {
-        sleep(SLOW / 2).await;
+        sleep(SLOW_THRESHOLD / 2).await;
         all()
     };
     assert_eq!(tokio::join!(displacing, early).1, "pppp pp p p w");

@@ -53,7 +53,7 @@ impl Stopwatch {
     /// Waits until the peer has used `limit`. Cancel-safe.
     pub async fn reaches(&self, limit: Duration) {
         while let Some(left) = limit.checked_sub(self.used()) {
-            sleep(left.max(PRECISION)).await;
+            sleep(left.max(MIN_CHECK_INTERVAL)).await;
         }
     }
 
@@ -69,7 +69,7 @@ impl Drop for Paused<'_> {
 }
 
 /// A stopwatch that is paused just before its limit is looked at no more often than this.
-const PRECISION: Duration = Duration::from_millis(50);
+const MIN_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 #[cfg(test)]
 mod tests {
@@ -88,6 +88,6 @@ mod tests {
         let deadline = stopwatch.deadline(ten);
         assert_eq!(deadline - Instant::now(), ten - three);
         stopwatch.reaches(ten).await;
-        assert!((deadline..=deadline + PRECISION).contains(&Instant::now()));
+        assert!((deadline..=deadline + MIN_CHECK_INTERVAL).contains(&Instant::now()));
     }
 }

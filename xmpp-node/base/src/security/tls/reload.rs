@@ -23,7 +23,7 @@ pub async fn watch(
     stop: CancellationToken,
 ) -> std::io::Result<()> {
     let mut hangup = signal(SignalKind::hangup())?;
-    let mut ticks = interval(INTERVAL);
+    let mut ticks = interval(CHECK_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut known = None;
     let mut unrenewed = None;
@@ -84,7 +84,7 @@ fn note(
 
 /// Time between two checks. Certificates are renewed hours before the old ones expire, and a check
 /// only reads a few small files.
-const INTERVAL: Duration = Duration::from_secs(10);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 #[cfg(test)]
 mod tests;

@@ -42,7 +42,7 @@ impl Events {
             let page = match client.request(read).await {
                 Err(error) if self.follow && is_transient(&error) => {
                     say(format_args!("Warning: {error}; retrying\n"));
-                    tokio::time::sleep(RETRY).await;
+                    tokio::time::sleep(RETRY_DELAY).await;
                     continue;
                 }
                 page => page?,
@@ -113,4 +113,4 @@ fn write(text: &str) -> Result<bool, Failure> {
 }
 
 const WAIT_SECONDS: u32 = 30;
-const RETRY: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_secs(2);

@@ -22,7 +22,7 @@ const PARENT: &str = ".after-";
 const TIME_BYTES: usize = 16;
 /// By how much the clocks of two machines may differ before a date counts as one in the future,
 /// milliseconds.
-const CLOCKS_AGREE_MS: u64 = 5 * 60 * 1000;
+const MAX_CLOCK_SKEW_MS: u64 = 5 * 60 * 1000;
 /// The most names in a message.
 const MAX_LISTED_NAMES: usize = 4;
 
@@ -77,7 +77,7 @@ pub(super) fn name(names: &[String], contents: &Contents, parent: Option<&str>) 
     let taken: BTreeSet<_> = own(names, cluster).iter().map(|it| it.time).collect();
     let time = |second: u64| written(Timestamp::from_unix_ms(made + 1000 * second));
     let is_taken = |second: &u64| taken.contains(&*time(*second));
-    let mut second = (0..=CLOCKS_AGREE_MS / 1000)
+    let mut second = (0..=MAX_CLOCK_SKEW_MS / 1000)
         .rev()
         .find(is_taken)
         .unwrap_or(0);
@@ -164,7 +164,7 @@ pub(super) fn removable<'a>(all: &[Dated<'a>], old: &[Dated<'a>]) -> Vec<&'a str
 
 /// The last time that is not in the future.
 pub(super) const fn horizon(now: Timestamp) -> Timestamp {
-    Timestamp::from_unix_ms(now.unix_ms() + CLOCKS_AGREE_MS)
+    Timestamp::from_unix_ms(now.unix_ms() + MAX_CLOCK_SKEW_MS)
 }
 
 /// The first names, for a message.

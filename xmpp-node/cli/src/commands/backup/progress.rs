@@ -2,8 +2,8 @@
 //! none.
 //!
 //! No transfer has a deadline. Requests to nodes and buckets have short timeouts of their own;
-//! [`STALL_SECONDS`] catches the rest, such as a network file system that hangs. That blocks the
-//! command's thread, so another thread watches.
+//! [`STALL_TIMEOUT_SECONDS`] catches the rest, such as a network file system that hangs. That
+//! blocks the command's thread, so another thread watches.
 
 use std::io::{self, IsTerminal as _, Read};
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use super::is_on;
 use crate::{Failure, Output};
 
 /// How long no byte may move. One part of an upload can take minutes.
-const STALL_SECONDS: u64 = 15 * 60;
+const STALL_TIMEOUT_SECONDS: u64 = 15 * 60;
 /// Seconds between two lines at a terminal, and in a log.
 const TERMINAL_PERIOD: u64 = 5;
 const LOG_PERIOD: u64 = 60;
@@ -131,14 +131,14 @@ impl Step {
             self.idle_seconds + 1
         };
         (self.bytes, self.seconds) = (bytes, self.seconds + 1);
-        if self.idle_seconds < STALL_SECONDS {
+        if self.idle_seconds < STALL_TIMEOUT_SECONDS {
             return Ok(());
         }
         Err(Failure::refused(
             format!(
                 "{} has stalled: no progress for {} minutes, after {}",
                 self.what,
-                STALL_SECONDS / 60,
+                STALL_TIMEOUT_SECONDS / 60,
                 ByteSize(bytes)
             ),
             "check the node's log, and the volume or bucket with the backups; then run the command again",
@@ -175,10 +175,10 @@ mod tests {
             step.line(),
             "restoring the backup: 1.0 MiB of 4.0 MiB, 25 % (300001 s)\n"
         );
-        let stalled =
-            (1..=STALL_SECONDS).find_map(|second| Some((second, step.tick(1 << 20).err()?)));
+        let stalled = (1..=STALL_TIMEOUT_SECONDS)
+            .find_map(|second| Some((second, step.tick(1 << 20).err()?)));
         let (second, failure) = stalled.expect("it ends");
-        assert_eq!(second, STALL_SECONDS);
+        assert_eq!(second, STALL_TIMEOUT_SECONDS);
         assert!(
             failure
                 .as_error()

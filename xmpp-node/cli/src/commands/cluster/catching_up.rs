@@ -16,7 +16,7 @@ const PROGRESS_PERIOD: Duration = Duration::from_secs(1);
 /// For so long, nothing may arrive before the command stops waiting.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// The time for a new member to connect to all others.
-const CONNECTING: Duration = Duration::from_secs(2);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Shows the progress in a terminal until `work` is done.
 pub(crate) fn with_progress<T>(
@@ -81,7 +81,7 @@ pub(crate) async fn until_complete(client: &AdminClient) -> Result<NodeStatus, F
     while since.elapsed() < STALL_TIMEOUT {
         let is_filling = (status.store.as_ref()).is_some_and(|it| it.state == StoreState::Filling);
         let is_connected = status.ready.ok && status.peers.iter().all(|it| it.reachable);
-        let is_connecting = !is_connected && began.elapsed() < CONNECTING;
+        let is_connecting = !is_connected && began.elapsed() < CONNECT_TIMEOUT;
         if status.applied >= committed && !is_filling && !is_connecting {
             break;
         }

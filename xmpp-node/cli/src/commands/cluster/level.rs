@@ -138,7 +138,7 @@ pub(super) async fn raise(
     let mut status = client.status().await?;
     if Levels::of(&status).is_held_back() {
         // The last member of an upgrade may have started only just now.
-        tokio::time::sleep(RELEASES_REPORTED).await;
+        tokio::time::sleep(RELEASE_REPORT_TIMEOUT).await;
         status = client.status().await?;
     }
 
@@ -202,7 +202,7 @@ const EFFECTS: (Level, &[&str]) = (
 );
 
 /// How long members need to learn each other's releases. They ask once a second.
-const RELEASES_REPORTED: Duration = Duration::from_secs(2);
+const RELEASE_REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[cfg(test)]
 mod tests {

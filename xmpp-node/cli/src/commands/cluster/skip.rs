@@ -15,10 +15,10 @@ use crate::home::{Home, local, process};
 use crate::{Answer, Failure, Output};
 
 /// A halted node has asked all members within this time.
-const EXCHANGE: Duration = Duration::from_secs(5);
+const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Enough for another member to run into its timeout, and for all to apply their logs again.
-const RESTART: Duration = Duration::from_secs(45);
-const POLL: Duration = Duration::from_millis(100);
+const RESTART_TIMEOUT: Duration = Duration::from_secs(45);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Arguments of `xmpp cluster skip`.
 #[derive(Debug, Args)]
@@ -56,13 +56,13 @@ impl SkipArguments {
         {
             // A step that hangs blocks the node until its timeout. The exchange begins only then.
             if is_unresponsive(&error) {
-                if asked_at.elapsed() > RESTART {
+                if asked_at.elapsed() > RESTART_TIMEOUT {
                     return Err(error.into());
                 }
-            } else if halted_at.get_or_insert_with(Instant::now).elapsed() > EXCHANGE {
+            } else if halted_at.get_or_insert_with(Instant::now).elapsed() > EXCHANGE_TIMEOUT {
                 break;
             }
-            sleep(POLL).await;
+            sleep(POLL_INTERVAL).await;
         }
         let began = Instant::now();
         let Halt { fault, verdict } = self.check(read()?)?;
@@ -85,14 +85,14 @@ impl SkipArguments {
                         format!("xmpp cluster skip {}", word(next.id)),
                     ));
                 }
-                if began.elapsed() > RESTART {
+                if began.elapsed() > RESTART_TIMEOUT {
                     let text = format!("step {} is skipped, but the node is not ready", fault.id);
                     return Err(Failure::refused(
                         text,
                         "run `xmpp status` on each member: a member may still be starting, or may have halted at a later step",
                     ));
                 }
-                sleep(POLL).await;
+                sleep(POLL_INTERVAL).await;
             }
             Ok(())
         };

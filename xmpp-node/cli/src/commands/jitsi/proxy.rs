@@ -195,7 +195,11 @@ pub(super) async fn missing(status: &NodeStatus) -> Vec<String> {
         .into_iter()
         .flat_map(|(name, peer)| ports.map(|port| (name, peer.with_port(port))));
     let probes = all.map(async |(name, address)| {
-        let connected = timeout(PROBE, TcpStream::connect((address.host(), address.port()))).await;
+        let connected = timeout(
+            PROBE_TIMEOUT,
+            TcpStream::connect((address.host(), address.port())),
+        )
+        .await;
         (!matches!(connected, Ok(Ok(_))))
             .then(|| format!("{name} is unreachable from this host at {address}"))
     });
@@ -275,7 +279,7 @@ listen browsers
 /// How to open the ports.
 pub(super) const LISTEN: &str = "on one member at a time, run `xmpp jitsi listen <address of Jitsi's host>`, `xmpp disable` and `xmpp enable`";
 /// How long a member may take to accept a connection.
-const PROBE: Duration = Duration::from_secs(3);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[cfg(test)]
 mod tests {

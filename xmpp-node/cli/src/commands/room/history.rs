@@ -119,7 +119,7 @@ async fn await_files(
     output: Output,
     name: &str,
 ) -> Result<RoomErasure, Failure> {
-    const PAUSE: Duration = Duration::from_millis(200);
+    const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
     let searched = AtomicU64::new(0);
     let request = call::ShowRoom {
@@ -132,7 +132,7 @@ async fn await_files(
                 return Ok(erased);
             }
             searched.store(erased.searched, Ordering::Relaxed);
-            sleep(PAUSE).await;
+            sleep(POLL_INTERVAL).await;
         }
     };
     let line = |it| format!("Deleting files: {it} messages searched");

@@ -11,7 +11,7 @@ use xmpp_node_api::status::{NodeStatus, StoreCheck, StoreStatus};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::step;
 
-use super::POLL;
+use super::POLL_INTERVAL;
 use crate::{Answer, Failure, Output};
 
 #[derive(Debug, Args)]
@@ -65,7 +65,7 @@ async fn wait(
             advanced = Instant::now();
         }
 
-        let is_stalled = advanced.elapsed() >= STALL;
+        let is_stalled = advanced.elapsed() >= STALL_TIMEOUT;
         if is_stalled {
             report.skip_faulty(&status);
         }
@@ -81,7 +81,7 @@ async fn wait(
             step(&progress);
             shown = progress;
         }
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -172,7 +172,7 @@ fn store_of<'a>(status: &'a NodeStatus, member: &str) -> Option<&'a StoreStatus>
 }
 
 /// How long the command waits without progress for a member that is absent or has a faulty store.
-const STALL: Duration = Duration::from_secs(30);
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[cfg(test)]
 mod tests {

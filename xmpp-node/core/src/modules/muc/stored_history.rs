@@ -21,7 +21,7 @@ use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::{checked, first_tag, parsed};
 
 /// Milliseconds without a message after which a room is idle.
-pub(in crate::modules) const IDLE: u64 = 900_000;
+pub(in crate::modules) const IDLE_AFTER: u64 = 900_000;
 /// Milliseconds for which a newcomer waits at most. Its session may have ended or lost its node,
 /// and with it the lookup.
 const TIMEOUT: u64 = 12_000;
@@ -35,7 +35,7 @@ pub(in crate::modules) fn offload_history(
     collection: Collection,
 ) {
     if room_history::newcomers(cx, room).next().is_some() {
-        return offload::schedule(cx, room, IDLE);
+        return offload::schedule(cx, room, IDLE_AFTER);
     }
     let level = cx.level();
     let said = find_room(cx, room).into_iter();
@@ -46,7 +46,7 @@ pub(in crate::modules) fn offload_history(
     let Some(newest) = stamps.into_iter().max() else {
         return;
     };
-    if let Some(left @ 1..) = (newest + IDLE).checked_sub(cx.now()) {
+    if let Some(left @ 1..) = (newest + IDLE_AFTER).checked_sub(cx.now()) {
         return offload::schedule(cx, room, left);
     }
     if offload::postpone(cx, room) {
@@ -193,7 +193,7 @@ pub(super) fn resume(cx: &mut Effects<'_>, lookup: &Lookup, answer: &Answer) {
     // The next newcomers need no lookup.
     if room_history::newcomers(cx, room).next().is_none() {
         offload::cancel(cx, room.as_str());
-        offload::schedule(cx, room, IDLE);
+        offload::schedule(cx, room, IDLE_AFTER);
     }
 }
 

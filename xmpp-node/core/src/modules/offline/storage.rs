@@ -9,14 +9,14 @@ use super::backlog::{BACK, StoredItem, Summary};
 use super::{Policy, THIS, backlog, readdressed};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::modules::offload::{self, RETRY};
+use crate::modules::offload::{self, RETRY_DELAY};
 use crate::modules::store::{self, Answer, Change, Content, Lookup, Row, RowId};
 use crate::router::{ConfigureError, Effects, Item, Router, SessionId, Shared};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
 
 /// Milliseconds for which messages stay in memory, so that a short absence causes no write.
-const DELAY: u64 = 60_000;
+const STORAGE_DELAY: u64 = 60_000;
 /// A larger queue moves at once.
 const QUEUE_BYTES: u64 = 64 << 10;
 /// One step takes no further message once it has so many bytes.
@@ -27,7 +27,7 @@ pub(super) fn schedule(cx: &mut Effects<'_>, user: BareJid<'_>) {
     let account = cx.account(user).filter(|it| !it.is_temporary());
     if let Some(bytes @ 1..) = account.map(|it| it.offline.cost()) {
         let is_urgent = bytes > QUEUE_BYTES || cx.state_budget().is_contended();
-        offload::schedule(cx, user, if is_urgent { 0 } else { DELAY });
+        offload::schedule(cx, user, if is_urgent { 0 } else { STORAGE_DELAY });
     }
 }
 
@@ -56,7 +56,7 @@ pub(super) fn write(cx: &mut Effects<'_>, user: BareJid<'_>) {
         _ => earlier - fitting(queue[..earlier].iter().rev(), space)..earlier,
     };
     if earlier + queue.len() - later > chosen.len() {
-        offload::schedule(cx, user, if chosen.is_empty() { RETRY } else { 0 });
+        offload::schedule(cx, user, if chosen.is_empty() { RETRY_DELAY } else { 0 });
     }
     let mut items = cx.take_offline(user, |at| chosen.contains(&at));
     // Messages that are not to be stored have only waited behind stored ones, for a client that has
@@ -135,7 +135,7 @@ pub(super) fn fetch(cx: &mut Effects<'_>, user: BareJid<'_>, recipient: SessionI
         change(cx, user, |it| it.is_stalled = true);
     }
     if !sessions.is_empty() {
-        offload::schedule(cx, user, RETRY);
+        offload::schedule(cx, user, RETRY_DELAY);
     }
 }
 

@@ -27,7 +27,7 @@ use super::{OWNER, PUBSUB, PepError, Request, THIS, change_node, directory, publ
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::{Iq, Outcome, Target};
-use crate::modules::offload::{self, RETRY};
+use crate::modules::offload::{self, RETRY_DELAY};
 use crate::modules::store::{
     self, Answer, Change, Collection, Data, Lookup, PAGE_BYTES, Page, Query, Row, RowId,
 };
@@ -37,7 +37,7 @@ use crate::stanza::RoutedStanza;
 
 pub(super) const NODE: &str = "urn:xmpp:mds:displayed:0";
 /// Milliseconds for which a marker stays in memory. Most are replaced within this time.
-const DELAY: u64 = 3_600_000;
+const STORAGE_DELAY: u64 = 3_600_000;
 /// This many markers move at once.
 const MEMORY_ITEMS: usize = 16;
 /// This many chunks are merged when they are read. With twice as many, publishing causes that.
@@ -79,7 +79,7 @@ pub(super) fn schedule(cx: &mut Effects<'_>, owner: BareJid<'_>) {
     let budget = cx.budget(THIS);
     let is_urgent = node.items.len() - chunks(node).count() >= MEMORY_ITEMS
         || budget.used > budget.limit / 4 * 3;
-    offload::schedule(cx, owner, if is_urgent { 0 } else { DELAY });
+    offload::schedule(cx, owner, if is_urgent { 0 } else { STORAGE_DELAY });
 }
 
 /// Moves the markers of a user from memory to the store.
@@ -102,7 +102,7 @@ pub(super) fn move_out(cx: &mut Effects<'_>, owner: BareJid<'_>) {
         cx.session(*id).is_some_and(|it| it.attached.is_some()) && loads(cx, *id).next().is_some()
     };
     if bytes > offload::space(cx) || bytes > 0 && cx.sessions_of(owner).iter().any(is_loading) {
-        offload::schedule(cx, owner, RETRY);
+        offload::schedule(cx, owner, RETRY_DELAY);
     } else if bytes > 0 {
         write_chunks(cx, owner);
     }
@@ -272,7 +272,7 @@ fn serve(
         for row in &page.rows {
             store::append(cx, Change::erase(collection, row.id));
         }
-        offload::schedule(cx, owner, RETRY);
+        offload::schedule(cx, owner, RETRY_DELAY);
         return begin(cx, lookup.session, owner, request.as_ref());
     }
     store::append(cx, Change::Erase(collection, RowId::default(), u64::MAX));

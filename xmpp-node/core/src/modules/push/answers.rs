@@ -3,7 +3,7 @@
 //! | Error | Meaning | Effect |
 //! |---|---|---|
 //! | `item-not-found`, `gone`, `forbidden` | the token is dead, or the secret is wrong (p2) | the registration ends |
-//! | `policy-violation` | the token is blocked for a while, and further requests extend that (fpush) | nothing is sent for [`PAUSE`]; counts |
+//! | `policy-violation` | the token is blocked for a while, and further requests extend that (fpush) | nothing is sent for [`ERROR_PAUSE`]; counts |
 //! | type `wait`, or a condition of an unavailable server | a temporary error | retry |
 //! | any other | unknown: fpush answers `bad-request` both for a wrong module and for an outage at Apple | retry; counts |
 //! | this server's own | the notification has not reached another server | retry |
@@ -22,8 +22,8 @@ use crate::stanza::RoutedStanza;
 /// The time before each retry of a notification below level 10, in milliseconds.
 const RETRIES: [u64; 3] = [5000, 30_000, 120_000];
 /// fpush blocks a token for ten minutes after an error at Apple.
-const PAUSE: u64 = 11 * 60_000;
-const LEVEL_9_PAUSE: u64 = 30 * 60_000;
+const ERROR_PAUSE: u64 = 11 * 60_000;
+const LEVEL_9_ERROR_PAUSE: u64 = 30 * 60_000;
 const FAILURE_TIMEOUT: u64 = 3 * 86_400_000;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -105,8 +105,8 @@ fn take(cx: &mut Effects<'_>, user: BareJid<'_>, number: u64, answer: &RoutedSta
     }
     let failure = Failure::of(answer);
     let pause = match cx.level() >= Level::PUSH_TRACKING {
-        true => PAUSE,
-        false => LEVEL_9_PAUSE,
+        true => ERROR_PAUSE,
+        false => LEVEL_9_ERROR_PAUSE,
     };
     let now = cx.now();
     change(cx, number, |it| {

@@ -4,8 +4,9 @@
 //! Such a wake-up has its own timer, so it never delays or replaces an alert. Any other
 //! notification makes the app connect too, and cancels it.
 //!
-//! Bounds: a device gets [`BURST_WAKE_UPS`] wake-ups in a row, and then one in each [`PERIOD`]. It
-//! has at most [`MAX_CONVERSATIONS`] unread conversations; a further one replaces the oldest.
+//! Bounds: a device gets [`BURST_WAKE_UPS`] wake-ups in a row, and then one in each
+//! [`WAKE_UP_INTERVAL`]. It has at most [`MAX_CONVERSATIONS`] unread conversations; a further one
+//! replaces the oldest.
 
 use serde::{Deserialize, Serialize};
 
@@ -132,7 +133,7 @@ pub(super) fn schedule(cx: &mut Effects<'_>, number: u64) {
             device
                 .catch_up
                 .rested
-                .saturating_sub((BURST_WAKE_UPS - 1) * PERIOD),
+                .saturating_sub((BURST_WAKE_UPS - 1) * WAKE_UP_INTERVAL),
         )
         .next_multiple_of(1000);
     update(cx, number, |it| it.due = Some(due));
@@ -159,7 +160,9 @@ pub(super) fn on_tick(cx: &mut Effects<'_>) {
             session.attached.is_some() && oldest.is_none_or(|it| now < it.stamp + ACK_TIMEOUT)
         });
         if !is_awake {
-            update(cx, number, |it| it.rested = it.rested.max(now) + PERIOD);
+            update(cx, number, |it| {
+                it.rested = it.rested.max(now) + WAKE_UP_INTERVAL
+            });
             notifications::wake(cx, number);
         }
     }
@@ -201,5 +204,5 @@ fn key(jid: &str) -> u32 {
 
 const BURST_WAKE_UPS: u64 = 3;
 /// Anybody can send contact requests, and each wake-up costs battery.
-const PERIOD: u64 = 300_000;
+const WAKE_UP_INTERVAL: u64 = 300_000;
 const MAX_CONVERSATIONS: usize = 16;

@@ -2,7 +2,9 @@
 
 use super::notifications::{client, send, wait};
 use super::registration::Unconfirmed;
-use super::{ACK_TIMEOUT, INTERVAL, MAX_ERRORS, THIS, change, find, is_on, of, remove};
+use super::{
+    ACK_TIMEOUT, MAX_ERRORS, NOTIFICATION_INTERVAL, THIS, change, find, is_on, of, remove,
+};
 use crate::jid::BareJid;
 use crate::modules::muc;
 use crate::ns;
@@ -80,7 +82,7 @@ fn arrive(cx: &mut Effects<'_>, number: u64) {
     let time = if is_attached {
         cx.now() + ACK_TIMEOUT
     } else {
-        registration.notified + INTERVAL
+        registration.notified + NOTIFICATION_INTERVAL
     };
     match registration.state.unconfirmed {
         Some(waiting) => change(cx, number, |it| {

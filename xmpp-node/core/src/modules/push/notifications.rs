@@ -18,7 +18,7 @@ const RING_ACK_TIMEOUT: u64 = 1500;
 /// Further ones count as messages.
 const MAX_CALLS_PER_PERIOD: u32 = 20;
 const CALL_PERIOD: u64 = 60_000;
-const FAILOVER: u64 = 10_000;
+const FAILOVER_DELAY: u64 = 10_000;
 /// The minimum time between a notification and a wake-up. fpush spaces pushes by that much, so a
 /// needless one would delay a call.
 pub(super) const WAKE_INTERVAL: u64 = 20_000;
@@ -266,7 +266,7 @@ fn publish(cx: &mut Effects<'_>, number: u64, (notice, cause): (&Notice, Cause),
 /// outdated by its return. A call is not repeated, so it may wait for a failover.
 fn is_bridge_away(cx: &Effects<'_>, service: &Jid, is_call: bool) -> bool {
     let is_away =
-        |it: &Session| it.attached.is_none() && !(is_call && cx.now() < it.since + FAILOVER);
+        |it: &Session| it.attached.is_none() && !(is_call && cx.now() < it.since + FAILOVER_DELAY);
     let bridge = cx.bridge(service.domain());
     bridge.is_some_and(|it| it.sessions().filter_map(|id| cx.session(id)).all(is_away))
 }

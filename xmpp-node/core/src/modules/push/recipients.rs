@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 
 use super::content::Content;
 use super::notifications::arrive;
-use super::{INTERVAL, THIS, is_on, of, of_session};
+use super::{NOTIFICATION_INTERVAL, THIS, is_on, of, of_session};
 use crate::jid::{BareJid, Jid};
 use crate::module::Message;
 use crate::modules::muc::{self, Affiliation, Room};
@@ -61,7 +61,7 @@ pub(super) fn notify_of_request(cx: &mut Effects<'_>, client: SessionId, request
         && let Some(content) = Content::of_request(request)
     {
         for number in numbers {
-            arrive(cx, number, &content, INTERVAL);
+            arrive(cx, number, &content, NOTIFICATION_INTERVAL);
         }
     }
 }
@@ -96,7 +96,7 @@ fn of_user(
     of(router, user)
         .iter()
         .filter(|it| !is_for_one || resource == Some(&it.resource))
-        .map(|it| (it.number, INTERVAL))
+        .map(|it| (it.number, NOTIFICATION_INTERVAL))
         .collect()
 }
 
@@ -124,7 +124,7 @@ fn in_room(
             present.insert(client.bare_str());
             let devices = of(router, user).iter();
             let devices = devices.filter(|it| hears && client.resource() == Some(&it.resource));
-            recipients.extend(devices.map(|it| (it.number, INTERVAL)));
+            recipients.extend(devices.map(|it| (it.number, NOTIFICATION_INTERVAL)));
         }
     }
     if reaches_absent_members(room, stanza) {
@@ -132,7 +132,7 @@ fn in_room(
             let all = room.affiliations.iter();
             all.filter(|(_, it)| **it >= Affiliation::Member)
         };
-        let interval = INTERVAL.max(members().count() as u64 * MEMBER_INTERVAL);
+        let interval = NOTIFICATION_INTERVAL.max(members().count() as u64 * MEMBER_INTERVAL);
         let users = members().filter_map(|(jid, _)| BareJid::of(jid));
         let may_read = |user: BareJid<'_>| {
             router.level() < Level::OCCUPANT_REVIEW

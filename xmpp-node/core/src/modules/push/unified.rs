@@ -107,7 +107,7 @@ fn receive(cx: &mut Effects<'_>, local: &str, stanza: &RoutedStanza) -> Option<O
         (provider.request, provider.expires) = (None, expires.max(provider.expires));
     } else if is_request(stanza, "push") && federation::access(cx, local, &remote) == Access::Push {
         provider.pushes = match provider.pushes {
-            (since, count) if now < since + PERIOD => (since, count + 1),
+            (since, count) if now < since + PUSH_WINDOW => (since, count + 1),
             _ => (now, 1),
         };
         if stanza.bytes.len() > MAX_BYTES {
@@ -184,4 +184,4 @@ const MAX_LIFETIME: u64 = 90 * 86_400_000;
 /// Enough for 4096 bytes in Base64, and the addresses.
 const MAX_BYTES: usize = 8 << 10;
 const MAX_PUSHES_PER_WINDOW: u32 = 60;
-const PERIOD: u64 = 60_000;
+const PUSH_WINDOW: u64 = 60_000;

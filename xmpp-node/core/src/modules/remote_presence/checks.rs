@@ -11,11 +11,11 @@
 //!
 //! A pair has one check at a time, and all signs of a gap during it cause only one more. Visits are
 //! paced like those of `pairs`. A gap may leave no sign here, so a pair with rooms is also checked
-//! each [`PERIOD`].
+//! each [`CHECK_INTERVAL`].
 
 use serde::{Deserialize, Serialize};
 
-use super::pairs::{self, Due, PAUSE, TICK_WORK, VISIT_WORK, name_of};
+use super::pairs::{self, BUSY_ROUTE_DELAY, Due, TICK_WORK, VISIT_WORK, name_of};
 use super::{THIS, view};
 use crate::router::{
     ChecksumHasher, ChecksumInput, Effects, LargeMap, Level, Route, Router, SessionId,
@@ -29,9 +29,9 @@ const PING_INTERVAL: (u64, u64) = (2000, 60_000);
 const MAX_PINGS: u8 = 9;
 /// The minimum time for the answers to probes. After a long exchange, the rest is [`REST_FACTOR`]
 /// times as long as that was.
-const REST: u64 = 30_000;
+const MIN_REST_TIME: u64 = 30_000;
 const REST_FACTOR: u64 = 4;
-const PERIOD: u64 = 30 * 60_000;
+const CHECK_INTERVAL: u64 = 30 * 60_000;
 
 /// The checks by the names of their pairs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -91,7 +91,7 @@ impl Check {
     }
 
     fn end(&mut self, now: u64) {
-        (self.phase, self.due) = (Phase::Idle, self.has_rooms.then_some(now + PERIOD));
+        (self.phase, self.due) = (Phase::Idle, self.has_rooms.then_some(now + CHECK_INTERVAL));
     }
 }
 
@@ -162,14 +162,14 @@ pub(super) fn on_connected(cx: &mut Effects<'_>, local: &str, remote: &str) {
 
 /// Clients have sent what the server will answer.
 pub(super) fn expect_stream(cx: &mut Effects<'_>, name: &str) {
-    change(cx, name, |it, now| it.expected_until = now + REST);
+    change(cx, name, |it, now| it.expected_until = now + MIN_REST_TIME);
 }
 
 /// A client of the pair may be in a room.
 pub(super) fn on_joined(cx: &mut Effects<'_>, name: &str) {
     change(cx, name, |check, now| {
         check.has_rooms = true;
-        check.due.get_or_insert(now + PERIOD);
+        check.due.get_or_insert(now + CHECK_INTERVAL);
     });
 }
 
@@ -209,7 +209,7 @@ fn step(cx: &mut Effects<'_>, name: &str) -> Option<usize> {
         Phase::Idle => check.listen(now + 1, now),
         Phase::Listen { .. } => listen(cx, (local, remote), &mut check),
         Phase::Sweep { .. } if check.is_outdated => check.listen(now + 1, now),
-        _ if pairs::is_busy(cx, local, remote) => check.due = Some(now + PAUSE),
+        _ if pairs::is_busy(cx, local, remote) => check.due = Some(now + BUSY_ROUTE_DELAY),
         Phase::Exchange { began, cursor } => match next(cursor) {
             cursor @ Some(client) => {
                 let (jids, has_rooms) = view::check(cx, client, remote);
@@ -217,7 +217,7 @@ fn step(cx: &mut Effects<'_>, name: &str) -> Option<usize> {
                 (check.phase, work) = (Phase::Exchange { began, cursor }, jids);
             }
             None => {
-                let rest = REST.max(now.saturating_sub(began) * REST_FACTOR);
+                let rest = MIN_REST_TIME.max(now.saturating_sub(began) * REST_FACTOR);
                 (check.phase, check.due) = (Phase::Sweep { cursor: None }, Some(now + rest));
             }
         },

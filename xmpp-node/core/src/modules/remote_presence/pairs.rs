@@ -30,7 +30,7 @@ pub(super) const TICK_WORK: usize = 4096;
 /// What the visit of a client counts for, besides its JIDs.
 pub(super) const VISIT_WORK: usize = 16;
 /// How long visits wait for a busy route. Like all times here, it is in milliseconds.
-pub(super) const PAUSE: u64 = 1000;
+pub(super) const BUSY_ROUTE_DELAY: u64 = 1000;
 /// The minimum and the maximum interval of pings.
 const RETRY_INTERVAL: (u64, u64) = (60_000, 15 * 60_000);
 const RETRY_PERIOD: u64 = 86_400_000;
@@ -273,7 +273,9 @@ fn step(cx: &mut Effects<'_>, name: &str) -> Option<usize> {
     let route = cx.session(SessionId::of_route(local, remote));
     let is_idle = route.is_none_or(|it| it.queue.is_empty());
     match (pair.task, next) {
-        (Some(Task::Show), Some(_)) if is_busy(cx, local, remote) => pair.due = Some(now + PAUSE),
+        (Some(Task::Show), Some(_)) if is_busy(cx, local, remote) => {
+            pair.due = Some(now + BUSY_ROUTE_DELAY)
+        }
         (Some(task), Some(client)) => {
             (pair.cursor, pair.due) = (next, Some(now));
             work = match task {

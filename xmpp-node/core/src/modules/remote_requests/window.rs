@@ -4,9 +4,9 @@
 //! a [`WINDOW_WEIGHT`]. With the default limits, the answers to a full window fit if rooms have up
 //! to 2000 occupants. No request is sent while an eighth of the space is used.
 //!
-//! A request counts in the client's window only while it is [`FRESH`], so a silent server hardly
-//! delays requests to others. Joins and archive queries also count in a window of their domain,
-//! until they expire.
+//! A request counts in the client's window only while it is [`FRESH_PERIOD`], so a silent server
+//! hardly delays requests to others. Joins and archive queries also count in a window of their
+//! domain, until they expire.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ use crate::stanza::{Kind, RoutedStanza};
 
 const WINDOW_WEIGHT: u32 = 32;
 /// How long a request counts in the client's window. Like all times here, it is in milliseconds.
-pub(super) const FRESH: u64 = 3000;
+pub(super) const FRESH_PERIOD: u64 = 3000;
 /// For how long stanzas count as answers.
 pub(super) const ANSWER_TIMEOUT: u64 = 30_000;
 
@@ -80,7 +80,7 @@ impl<'a> Window<'a> {
             by_domain: BTreeMap::new(),
         };
         for (key, open) in lists(cx, client).into_iter().flat_map(|it| it.open.iter()) {
-            window.add(key, open.weight, cx.now() < open.sent + FRESH);
+            window.add(key, open.weight, cx.now() < open.sent + FRESH_PERIOD);
         }
         window
     }
@@ -132,7 +132,10 @@ pub(super) fn expire(cx: &mut Effects<'_>, client: SessionId) {
         return;
     };
     let now = cx.now();
-    let older = lists.open.iter().filter(|(_, it)| it.sent + FRESH <= now);
+    let older = lists
+        .open
+        .iter()
+        .filter(|(_, it)| it.sent + FRESH_PERIOD <= now);
     let changes = older.filter_map(|(key, open)| {
         let route = cx.session(SessionId::of_route(session.name.domain(), domain_of(key)));
         let failure = route.and_then(|it| it.route()?.failure.as_ref());

@@ -1,5 +1,5 @@
 //! Users delete their own accounts (XEP-0077, 3.2). An account is disabled, and erased after
-//! [`GRACE`], so an administrator can undo an accident.
+//! [`GRACE_PERIOD`], so an administrator can undo an accident.
 //!
 //! Disabling ends all sessions with their queues. So it waits until the client has confirmed the
 //! result or has gone, but at most for [`TIMEOUT`].
@@ -126,7 +126,7 @@ fn disable_due(cx: &mut Effects<'_>) {
         cx.change_state(THIS, |state| state.leaving.retain(|_, it| it.user != user));
 
         // The command fails only for a user who no longer exists.
-        let command = erasure::Command::Schedule(erasure::Target::User(user), GRACE);
+        let command = erasure::Command::Schedule(erasure::Target::User(user), GRACE_PERIOD);
         erasure::Erasure::command(cx, command).ok();
     }
 }
@@ -134,7 +134,7 @@ fn disable_due(cx: &mut Effects<'_>) {
 /// The longest wait until the client has got the result, in milliseconds.
 const TIMEOUT: u64 = 3000;
 /// The time until the account is erased, in milliseconds.
-const GRACE: u64 = 7 * 86_400_000;
+const GRACE_PERIOD: u64 = 7 * 86_400_000;
 const MANAGED: Outcome = Outcome::Explained(
     StanzaCondition::NotAllowed,
     "Your organisation manages this account. Ask an administrator to remove it",

@@ -2,7 +2,7 @@
 //!
 //! A key is kept for a day. If a caller has [`MAX_KEYS_PER_APPLICATION`] keys, its oldest one makes
 //! space. If all callers together have [`MAX_KEYS`], the oldest one of the largest caller does. No
-//! key leaves within [`GUARANTEED`].
+//! key leaves within [`GUARANTEED_LIFETIME`].
 
 use std::collections::BTreeMap;
 
@@ -42,7 +42,7 @@ impl Keys {
             return true;
         };
 
-        let until = now.saturating_sub(GUARANTEED);
+        let until = now.saturating_sub(GUARANTEED_LIFETIME);
         full.is_some_and(|it| it.pop(until)) || own < RESERVED_KEYS
     }
 
@@ -53,7 +53,8 @@ impl Keys {
             .get(caller)
             .filter(|it| it.len() >= MAX_KEYS_PER_APPLICATION);
         let full = own.or_else(|| self.0.values().max_by_key(|it| it.len()));
-        full.and_then(Table::oldest).map_or(0, |it| it + GUARANTEED)
+        full.and_then(Table::oldest)
+            .map_or(0, |it| it + GUARANTEED_LIFETIME)
     }
 
     pub(super) fn insert(&mut self, key: Key, now: u64, receipt: Receipt) {
@@ -102,7 +103,7 @@ const MAX_KEYS: usize = 500_000;
 /// A caller with fewer keys is never refused because of others.
 const RESERVED_KEYS: usize = 1000;
 const LIFETIME: u64 = 24 * 60 * MINUTE;
-const GUARANTEED: u64 = 10 * MINUTE;
+const GUARANTEED_LIFETIME: u64 = 10 * MINUTE;
 /// Keeps one tick short. The next tick continues.
 const MAX_EXPIRED_AT_ONCE: usize = 16_384;
 
@@ -131,11 +132,11 @@ mod tests {
         }
 
         let next = key("shop", MAX_KEYS_PER_APPLICATION);
-        assert_eq!(keys.next_space("shop"), MINUTE + GUARANTEED);
-        assert!(!keys.make_space(&next, MINUTE + GUARANTEED - 1));
+        assert_eq!(keys.next_space("shop"), MINUTE + GUARANTEED_LIFETIME);
+        assert!(!keys.make_space(&next, MINUTE + GUARANTEED_LIFETIME - 1));
         assert!(keys.make_space(&key("alerts", 0), MINUTE));
 
-        assert!(keys.make_space(&next, MINUTE + GUARANTEED));
+        assert!(keys.make_space(&next, MINUTE + GUARANTEED_LIFETIME));
         assert_eq!(keys.verdict(&key("shop", 0)), None);
         assert_eq!(keys.verdict(&key("shop", 1)), Some(Verdict::Sent(receipt)));
     }

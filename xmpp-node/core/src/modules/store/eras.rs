@@ -136,7 +136,7 @@ fn prolong(cx: &mut Effects<'_>, era: u64, age: u64) {
 
 /// The running time lags by up to one period, and correcting the clock can add two.
 fn running_bound(cx: &Effects<'_>) -> u64 {
-    clock::running_time(cx).saturating_add(3 * clock::PERIOD)
+    clock::running_time(cx).saturating_add(3 * clock::READING_INTERVAL)
 }
 
 impl Query {

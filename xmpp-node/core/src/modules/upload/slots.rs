@@ -23,9 +23,9 @@ pub(super) const MAX_USER_SLOTS: usize = 128;
 /// The longest life of a slot, in milliseconds. It must end before its day expires.
 pub(super) const MAX_DURATION: u64 = 6 * 3_600_000;
 /// How long a request waits for its signature, in milliseconds.
-const SIGNING: u64 = 20_000;
+const SIGNING_TIMEOUT: u64 = 20_000;
 /// The time between two searches for expired slots, in milliseconds.
-const SEARCHES: u64 = 10_000;
+const SEARCH_INTERVAL: u64 = 10_000;
 /// The bytes that a slot counts for, besides its texts.
 const SLOT_BYTES: usize = 256;
 
@@ -106,7 +106,7 @@ pub(super) fn grant(
             envelope.stanza.tag_len,
             Data::copied(&envelope.stanza.bytes),
         );
-        (Outcome::Handled, Some(request), SIGNING)
+        (Outcome::Handled, Some(request), SIGNING_TIMEOUT)
     } else {
         (
             Outcome::Result(uploads(cx).offer(file, &head, None)),
@@ -251,6 +251,6 @@ pub(super) fn expire(cx: &mut Effects<'_>) {
     }
     cx.change_state(THIS, |it| {
         let next = it.slots.values().map(|it| it.until).min();
-        it.slots_due = next.unwrap_or(0).max(now + SEARCHES);
+        it.slots_due = next.unwrap_or(0).max(now + SEARCH_INTERVAL);
     });
 }

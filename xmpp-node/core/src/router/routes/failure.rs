@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{HOUR, MINUTE, REMEMBERED, Route, SECOND};
+use super::{HOUR, MINUTE, REMEMBERED_PERIOD, Route, SECOND};
 use crate::backoff;
 use crate::error::{StanzaCondition, StanzaError};
 use crate::router::Level;
@@ -26,7 +26,7 @@ const MIN_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_secs(30);
 /// After a longer pause, a failure begins a new series. So an outage of this cluster does not count
 /// as one of the remote server.
-const PAUSE: u64 = 5 * MINUTE;
+const SERIES_TIMEOUT: u64 = 5 * MINUTE;
 /// The maximum length of [`LinkFailure::detail`].
 const MAX_DETAIL_BYTES: usize = 200;
 
@@ -162,14 +162,17 @@ impl Route {
         node: u64,
         now: u64,
     ) -> bool {
-        let last = self.failure.take().filter(|it| now < it.at + PAUSE);
+        let last = self
+            .failure
+            .take()
+            .filter(|it| now < it.at + SERIES_TIMEOUT);
         let attempts = last.as_ref().map_or(1, |it| it.attempts.saturating_add(1));
         let since = last.as_ref().map_or(now, |it| it.since);
         let same = last.filter(|it| it.cause == cause);
         let cause_since = same.map_or(now, |it| it.cause_since);
         let (wait, tries) = cause.retry_limits();
         let seen = self.reached.max(self.heard);
-        let has_given_up = if seen.is_some_and(|it| since < it + REMEMBERED) {
+        let has_given_up = if seen.is_some_and(|it| since < it + REMEMBERED_PERIOD) {
             now >= since + HOUR || now >= cause_since + wait
         } else {
             attempts >= tries

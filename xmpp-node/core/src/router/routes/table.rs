@@ -19,7 +19,7 @@ use std::io;
 use serde::{Deserialize, Serialize};
 
 use super::senders::Senders;
-use super::{HOUR, MINUTE, REMEMBERED, Route, RouteTotals};
+use super::{HOUR, MINUTE, REMEMBERED_PERIOD, Route, RouteTotals};
 use crate::jid::Jid;
 use crate::module::Event;
 use crate::modules::SessionSlots;
@@ -42,7 +42,7 @@ const OPENED: [u64; 2] = [512, 64];
 /// One registered domain may have this part of the free places.
 const DOMAIN_SHARE: usize = 8;
 /// The least time for which a route stays.
-const LINGER: u64 = 5 * MINUTE;
+const MIN_ROUTE_LIFETIME: u64 = 5 * MINUTE;
 /// The routes that one command looks at to find idle ones.
 const MAX_SCANNED_ROUTES: usize = 128;
 
@@ -238,7 +238,7 @@ impl Router {
         let id = SessionId::of_route(local, remote);
         let name = Jid::from_normalized(remote).ok();
         let name = name.filter(|it| it.domain() == remote && !self.sessions.contains_key(&id))?;
-        let due = (context.stamp + LINGER).next_multiple_of(MINUTE);
+        let due = (context.stamp + MIN_ROUTE_LIFETIME).next_multiple_of(MINUTE);
         let session = Session {
             name,
             managed: false,
@@ -299,15 +299,15 @@ impl Router {
             };
             let end = route.used
                 + match (route.reached, route.heard) {
-                    (Some(_), _) => REMEMBERED,
+                    (Some(_), _) => REMEMBERED_PERIOD,
                     (None, Some(_)) => HOUR,
-                    (None, None) => LINGER,
+                    (None, None) => MIN_ROUTE_LIFETIME,
                 };
             if is_idle && end <= now {
                 self.end_route(id, context);
                 continue;
             }
-            let next = end.max(now + LINGER).next_multiple_of(MINUTE);
+            let next = end.max(now + MIN_ROUTE_LIFETIME).next_multiple_of(MINUTE);
             route.due = next;
             let index = self.routes.due.to_mut();
             index.remove(&(due, id));

@@ -17,7 +17,7 @@ use crate::stanza::Kind;
 
 /// How long an IQ waits. Clients give up on an answer earlier, and a late push notification is of
 /// no use.
-const IQ_WAIT: u64 = MINUTE;
+const IQ_TIMEOUT: u64 = MINUTE;
 
 impl Router {
     pub(super) fn trim_route(
@@ -27,7 +27,7 @@ impl Router {
         context: &mut Context,
     ) {
         let now = context.stamp;
-        let is_late = |_, it: &Item| it.stanza.kind == Kind::Iq && it.stamp + IQ_WAIT <= now;
+        let is_late = |_, it: &Item| it.stanza.kind == Kind::Iq && it.stamp + IQ_TIMEOUT <= now;
         let late = self.take_routed(id, is_late, context);
         self.return_routed(id, &late, error, context);
 

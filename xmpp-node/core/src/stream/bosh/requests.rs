@@ -13,7 +13,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Condition, INACTIVITY, Purpose, Request};
+use super::{Condition, INACTIVITY_TIMEOUT, Purpose, Request};
 use crate::router::MAX_OPEN_REQUESTS;
 
 /// See the module documentation. `R` is what the caller needs to answer one copy of a request.
@@ -129,7 +129,7 @@ impl<R> Requests<R> {
     /// cluster is slow. Their client must try again.
     pub fn overdue(&mut self, now: Duration) -> Vec<R> {
         let open = self.open.values_mut();
-        let late = open.filter(|open| now >= open.since + self.wait + LATE);
+        let late = open.filter(|open| now >= open.since + self.wait + LATE_TIMEOUT);
         let replies: Vec<R> = late.flat_map(|open| open.replies.drain(..)).collect();
         if !replies.is_empty() {
             self.active_at = now;
@@ -145,8 +145,12 @@ impl<R> Requests<R> {
     /// The next time after `now` at which one of the answers above changes.
     pub fn deadline(&self, now: Duration) -> Option<Duration> {
         let waiting = self.open.values().filter(|open| !open.replies.is_empty());
-        let times =
-            waiting.flat_map(|open| [open.since + self.wait, open.since + self.wait + LATE]);
+        let times = waiting.flat_map(|open| {
+            [
+                open.since + self.wait,
+                open.since + self.wait + LATE_TIMEOUT,
+            ]
+        });
         let times = times.chain(self.abandoned_at());
         times.filter(|at| *at > now).min()
     }
@@ -164,9 +168,9 @@ impl<R> Requests<R> {
         let has_gap = !self.open.contains_key(&self.unread);
         match self.open.values().find(terminates) {
             // A page that closes aborts its other requests, so the missing one may never come.
-            Some(open) if has_gap => Some(open.since + OVERTAKEN),
+            Some(open) if has_gap => Some(open.since + OVERTAKEN_TIMEOUT),
             _ if self.open.values().all(|open| open.replies.is_empty()) => {
-                Some(self.active_at + INACTIVITY)
+                Some(self.active_at + INACTIVITY_TIMEOUT)
             }
             _ => None,
         }
@@ -178,6 +182,6 @@ const WINDOW_REQUESTS: u64 = MAX_OPEN_REQUESTS + 1;
 /// The copies of one request that wait for its response.
 const MAX_COPIES: usize = 4;
 /// How long after its time a request that cannot be answered is given up.
-const LATE: Duration = Duration::from_secs(5);
+const LATE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a request to terminate waits for one that it has overtaken.
-const OVERTAKEN: Duration = Duration::from_secs(2);
+const OVERTAKEN_TIMEOUT: Duration = Duration::from_secs(2);

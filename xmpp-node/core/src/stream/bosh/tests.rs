@@ -247,9 +247,9 @@ fn copies_of_a_request_are_read_once_and_answered_alike() {
 
 #[test]
 fn xep_0124_10_inactivity_counts_only_without_open_requests() {
-    let wait = 2 * INACTIVITY;
+    let wait = 2 * INACTIVITY_TIMEOUT;
     let mut requests = Requests::new(10, wait, NOW);
-    assert_eq!(requests.deadline(NOW), Some(INACTIVITY));
+    assert_eq!(requests.deadline(NOW), Some(INACTIVITY_TIMEOUT));
     arrive(&mut requests, 10, NOW);
     read_all(&mut requests);
     assert_eq!(
@@ -257,7 +257,9 @@ fn xep_0124_10_inactivity_counts_only_without_open_requests() {
         (Some(wait), false)
     );
     requests.answer(wait);
-    assert!(!requests.is_abandoned(wait + WAIT) && requests.is_abandoned(wait + INACTIVITY));
+    assert!(
+        !requests.is_abandoned(wait + WAIT) && requests.is_abandoned(wait + INACTIVITY_TIMEOUT)
+    );
 }
 
 #[test]
@@ -269,7 +271,7 @@ fn a_request_behind_a_gap_does_not_wait_for_ever() {
         (requests.overdue(WAIT), requests.overdue(late)),
         (vec![], vec![11])
     );
-    assert!(requests.is_abandoned(late + INACTIVITY));
+    assert!(requests.is_abandoned(late + INACTIVITY_TIMEOUT));
 
     let mut requests = Requests::new(10, WAIT, NOW);
     requests.arrive(request(11, Purpose::Terminate), 11, NOW);

@@ -52,7 +52,7 @@ impl Confirmation {
     /// From when on a stanza that is written now has a question; `None` before the first question.
     fn due_with_stanza(&self, now: Duration) -> Option<Duration> {
         match self.debounced() {
-            Some(wrote) if now < wrote + DEBOUNCE => Some(self.asked? + DEBOUNCED_INTERVAL),
+            Some(wrote) if now < wrote + DEBOUNCE_DELAY => Some(self.asked? + DEBOUNCED_INTERVAL),
             _ => Some(self.asked? + self.interval),
         }
     }
@@ -62,7 +62,7 @@ impl Confirmation {
         let earliest = self.asked? + self.interval;
         Some(
             self.debounced()
-                .map_or(earliest, |wrote| earliest.max(wrote + DEBOUNCE)),
+                .map_or(earliest, |wrote| earliest.max(wrote + DEBOUNCE_DELAY)),
         )
     }
 }
@@ -70,7 +70,7 @@ impl Confirmation {
 /// After this many unconfirmed stanzas a question is sent at once.
 pub(super) const STANZAS_PER_QUESTION: u64 = 64;
 /// Stanzas that follow each other more closely share a debounced question.
-const DEBOUNCE: Duration = Duration::from_millis(100);
+const DEBOUNCE_DELAY: Duration = Duration::from_millis(100);
 /// This long after the last question, the next stanza has one all the same.
 const DEBOUNCED_INTERVAL: Duration = Duration::from_millis(250);
 /// After so many bytes a question is not debounced, since large stanzas soon fill a queue.

@@ -64,7 +64,7 @@ fn a_component_that_has_answered_keeps_its_queue_and_is_asked_again() {
     plain.wrote(3);
     asked(&mut plain, MS * 100);
     for silences in 1..5 {
-        let now = MS * 100 + SILENCE * silences;
+        let now = MS * 100 + SILENCE_TIMEOUT * silences;
         assert_eq!(plain.next_tick(), Some(now));
         assert_eq!(plain.tick(now, false), Verdict::Fine);
         assert!(asked(&mut plain, now).contains("id='xc-barrier-2'"));
@@ -82,7 +82,7 @@ fn a_late_answer_to_a_replaced_ping_shows_that_the_peer_answers() {
     plain.probe(MS, "s", "p", &mut Vec::new());
 
     assert_eq!(plain.answered(1), None);
-    assert_eq!(plain.tick(SILENCE * 2, false), Verdict::Fine);
+    assert_eq!(plain.tick(SILENCE_TIMEOUT * 2, false), Verdict::Fine);
 }
 
 #[test]
@@ -91,10 +91,13 @@ fn a_component_that_does_not_read_is_not_taken_as_one_that_does_not_answer() {
     plain.wrote(3);
     plain.ask(MS, "example.test", "cb1.example.test", &mut Vec::new());
     assert_eq!(plain.next_tick(), None);
-    assert_eq!(plain.tick(SILENCE * 9, false), Verdict::Fine);
-    plain.sent(SILENCE * 9);
-    assert_eq!(plain.next_tick(), Some(SILENCE * 10));
-    assert_eq!(plain.tick(SILENCE * 10, false), Verdict::Unconfirmed);
+    assert_eq!(plain.tick(SILENCE_TIMEOUT * 9, false), Verdict::Fine);
+    plain.sent(SILENCE_TIMEOUT * 9);
+    assert_eq!(plain.next_tick(), Some(SILENCE_TIMEOUT * 10));
+    assert_eq!(
+        plain.tick(SILENCE_TIMEOUT * 10, false),
+        Verdict::Unconfirmed
+    );
 }
 
 #[test]
@@ -103,11 +106,14 @@ fn silence_of_a_component_whose_socket_is_stalled_is_judged_once_it_reads() {
     plain.wrote(3);
     asked(&mut plain, MS);
     // The question may still be in a buffer on the way.
-    assert_eq!(plain.tick(SILENCE + MS, true), Verdict::Fine);
-    assert_eq!(plain.next_tick(), Some(SILENCE * 2 + MS));
-    assert_eq!(plain.tick(SILENCE * 2, false), Verdict::Fine);
+    assert_eq!(plain.tick(SILENCE_TIMEOUT + MS, true), Verdict::Fine);
+    assert_eq!(plain.next_tick(), Some(SILENCE_TIMEOUT * 2 + MS));
+    assert_eq!(plain.tick(SILENCE_TIMEOUT * 2, false), Verdict::Fine);
     assert_eq!(plain.wrote(4), None, "delivery does not count when written");
-    assert_eq!(plain.tick(SILENCE * 2 + MS, false), Verdict::Unconfirmed);
+    assert_eq!(
+        plain.tick(SILENCE_TIMEOUT * 2 + MS, false),
+        Verdict::Unconfirmed
+    );
 }
 
 #[test]
@@ -140,9 +146,16 @@ fn whoever_asks_for_the_name_does_not_let_a_silent_holder_seem_to_answer() {
         plain.probe(now, "example.test", "cb1.example.test", &mut Vec::new());
         assert_eq!(plain.tick(now, false), Verdict::Fine);
     }
-    assert_eq!(plain.next_tick(), Some(SILENCE + MS));
-    assert_eq!(plain.tick(SILENCE + MS, false), Verdict::Unconfirmed);
-    assert_eq!(plain.tick(SILENCE * 9, false), Verdict::Fine, "told once");
+    assert_eq!(plain.next_tick(), Some(SILENCE_TIMEOUT + MS));
+    assert_eq!(
+        plain.tick(SILENCE_TIMEOUT + MS, false),
+        Verdict::Unconfirmed
+    );
+    assert_eq!(
+        plain.tick(SILENCE_TIMEOUT * 9, false),
+        Verdict::Fine,
+        "told once"
+    );
     let mut hurried = Confirmation::new(Mode::Plain, 0).with_silence(MS * 20);
     hurried.wrote(1);
     asked(&mut hurried, MS);
@@ -215,7 +228,7 @@ fn a_peer_with_xep_0198_is_never_taken_as_unconfirmed() {
     managed.wrote(3);
     assert_eq!(asked(&mut managed, MS), "<r xmlns='urn:xmpp:sm:3'/>");
     assert_eq!(managed.next_tick(), None);
-    assert_eq!(managed.tick(SILENCE * 9, false), Verdict::Fine);
+    assert_eq!(managed.tick(SILENCE_TIMEOUT * 9, false), Verdict::Fine);
     assert_eq!(managed.wrote(4), None);
 }
 

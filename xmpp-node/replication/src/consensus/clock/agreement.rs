@@ -2,7 +2,7 @@
 //!
 //! | Clocks | Time |
 //! |---|---|
-//! | a majority is within [`TOLERANCE`] of the median | the own clock if it is too, else the median |
+//! | a majority is within [`MAX_SKEW_MS`] of the median | the own clock if it is too, else the median |
 //! | no majority | the last agreed time, advanced by the monotonic clock |
 //! | no majority since this process began | the earliest clock that is not behind the confirmed time |
 
@@ -84,7 +84,7 @@ impl Clocks {
         let previous = self.agreed.map(|it| it.at(view.now));
 
         let Some(median) = median.filter(|it| supporters(*it) >= majority) else {
-            let earliest = view.confirmed.saturating_sub(TOLERANCE);
+            let earliest = view.confirmed.saturating_sub(MAX_SKEW_MS);
             let plausible = times.iter().copied().find(|it| *it >= earliest);
             return Reading {
                 time: previous.or(plausible).unwrap_or(view.own),
@@ -123,18 +123,18 @@ impl Clocks {
         let (times, majority) = self.votes(view);
         let later = times
             .iter()
-            .filter(|it| **it >= time.saturating_sub(TOLERANCE));
+            .filter(|it| **it >= time.saturating_sub(MAX_SKEW_MS));
         self.agreed.is_none() && later.count() < majority
     }
 
-    /// Whether the time has been disputed for [`SETTLING`], by this node's reading or the leader's.
-    /// Hearing too few clocks is no dispute, but an outage, which has its own warnings.
+    /// Whether the time has been disputed for [`SETTLING_TIME`], by this node's reading or the
+    /// leader's. Hearing too few clocks is no dispute, but an outage, which has its own warnings.
     pub(super) fn dispute_lasts(&mut self, own: Reading, by_leader: bool, view: &View) -> bool {
         let is_disputed = by_leader || !own.is_agreed && self.hears_majority(view);
 
         let since = &mut self.disputed_since;
         *since = is_disputed.then_some(since.unwrap_or(view.now));
-        since.is_some_and(|it| view.now - it >= SETTLING)
+        since.is_some_and(|it| view.now - it >= SETTLING_TIME)
     }
 
     fn hears_majority(&self, view: &View) -> bool {
@@ -155,15 +155,15 @@ impl Clocks {
 
 /// Whether two clocks count as showing the same time.
 pub(super) const fn is_close(one: u64, other: u64) -> bool {
-    one.abs_diff(other) <= TOLERANCE
+    one.abs_diff(other) <= MAX_SKEW_MS
 }
 
 /// The largest difference between clocks that agree, in milliseconds.
-const TOLERANCE: u64 = 60_000;
+const MAX_SKEW_MS: u64 = 60_000;
 /// After this time, serving matters more than the stamps, which erase nothing without a majority.
 const AGREEMENT_TIMEOUT: Duration = Duration::from_secs(2);
 /// After a start, an outage or a change of members, the majority is missing for less than this.
-const SETTLING: Duration = Duration::from_secs(3);
+const SETTLING_TIME: Duration = Duration::from_secs(3);
 
 #[cfg(test)]
 mod tests {
@@ -253,7 +253,7 @@ mod tests {
             let (mut clocks, mut view) = node(3, &[RIGHT]);
             let mut check_twice = |other: Option<u64>, by_leader| {
                 [(); 2].map(|()| {
-                    view.now += SETTLING;
+                    view.now += SETTLING_TIME;
                     if other.is_some() {
                         clocks.note(1, other, view.now);
                     }

@@ -9,8 +9,8 @@
 //! The [`Terms`] are written to `terms.json` before each snapshot; the log has the rest. The file
 //! is not synced, since without it a node merely knows less.
 //!
-//! Bounds: the last [`MAX_KEPT_SAMPLES`] digests, and at most one in [`PAUSE`] while entries are
-//! applied.
+//! Bounds: the last [`MAX_KEPT_SAMPLES`] digests, and at most one in [`MIN_SAMPLE_INTERVAL`] while
+//! entries are applied.
 
 use std::collections::VecDeque;
 use std::fs;
@@ -151,7 +151,10 @@ impl State {
         self.terms.note(before, at, batch.map(|batch| &batch[..]));
         let turn = stamp_of(batch?)? / 1000;
         let begins = std::mem::replace(&mut self.second, turn) != turn;
-        let due = begins && self.taken.is_none_or(|taken| taken.elapsed() >= PAUSE);
+        let due = begins
+            && self
+                .taken
+                .is_none_or(|taken| taken.elapsed() >= MIN_SAMPLE_INTERVAL);
         let index = at.index;
         due.then_some(Point { index, turn })
     }
@@ -172,7 +175,7 @@ impl State {
 const MAX_KEPT_SAMPLES: usize = 64;
 /// A node that catches up passes many seconds of the log in one of its own, and leaves their
 /// digests out.
-const PAUSE: Duration = Duration::from_millis(100);
+const MIN_SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 
 #[cfg(test)]
 mod tests {

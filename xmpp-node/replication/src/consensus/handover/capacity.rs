@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use super::SECOND;
 use crate::consensus::{Consensus, rpc};
-use crate::peer::{Link, STALL};
+use crate::peer::{Link, STALL_THRESHOLD};
 
 /// A leader sends each entry at least twice over the link of its host.
 const HEADROOM_FACTOR: u32 = 3;
@@ -103,7 +103,7 @@ async fn is_steady(link: &Link, round_trip: Duration) -> bool {
             break;
         }
 
-        let answer = link.request(rpc::PADDING, Vec::new(), 2 * round_trip + STALL);
+        let answer = link.request(rpc::PADDING, Vec::new(), 2 * round_trip + STALL_THRESHOLD);
         if answer.await.is_err() {
             return false;
         }
@@ -113,5 +113,5 @@ async fn is_steady(link: &Link, round_trip: Duration) -> bool {
     }
 
     // Losses lengthen the usual round trip too, so only the shortest shows the distance.
-    longest <= 2 * shortest + STALL
+    longest <= 2 * shortest + STALL_THRESHOLD
 }

@@ -8,12 +8,12 @@ use xmpp_node_api::status::Latency;
 /// A member is much closer if the other needs this multiple of its time, plus a margin.
 const DISTANCE_FACTOR: u64 = 3;
 /// The margin of a round trip, in milliseconds. Zones of one region differ by less.
-const NETWORK_MARGIN: u64 = 30;
+const NETWORK_MARGIN_MS: u64 = 30;
 /// The margin of the wait for the CPU, which varies more.
-const CPU_MARGIN: u64 = 75;
+const CPU_MARGIN_MS: u64 = 75;
 /// An accepted distance is forgotten when the leader was much closer, or steady, for so many
 /// seconds.
-const FORGET_AFTER: u32 = 30;
+const FORGET_AFTER_SECONDS: u32 = 30;
 
 /// The delays of a member, in milliseconds.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -44,7 +44,7 @@ impl Distance {
         // A busy thread delays both the start and the end of a round trip.
         let network = u64::from(self.round_trip).saturating_sub(2 * u64::from(self.cpu_wait));
         let limit = DISTANCE_FACTOR * other.total();
-        network >= limit + NETWORK_MARGIN || u64::from(self.cpu_wait) >= limit + CPU_MARGIN
+        network >= limit + NETWORK_MARGIN_MS || u64::from(self.cpu_wait) >= limit + CPU_MARGIN_MS
     }
 
     fn total(self) -> u64 {
@@ -90,7 +90,7 @@ impl Accepted {
             true => self.seconds_closer + 1,
             false => 0,
         };
-        if self.seconds_closer >= FORGET_AFTER {
+        if self.seconds_closer >= FORGET_AFTER_SECONDS {
             self.milliseconds = 0;
         }
 
@@ -98,9 +98,9 @@ impl Accepted {
             true => 0,
             false => self.seconds_steady + 1,
         };
-        self.is_unsteady &= self.seconds_steady < FORGET_AFTER;
+        self.is_unsteady &= self.seconds_steady < FORGET_AFTER_SECONDS;
 
-        present.total() < self.milliseconds * 3 / 2 + NETWORK_MARGIN
+        present.total() < self.milliseconds * 3 / 2 + NETWORK_MARGIN_MS
             && (self.is_unsteady || !present.is_unsteady)
     }
 }
@@ -129,7 +129,7 @@ mod tests {
         assert!(!Accepted::new(far).covers(unsteady));
         let mut accepted = Accepted::new(unsteady);
         assert!((0..100).all(|_| accepted.covers(unsteady)));
-        assert!((0..FORGET_AFTER).all(|_| accepted.covers(distance((1, 0)))));
+        assert!((0..FORGET_AFTER_SECONDS).all(|_| accepted.covers(distance((1, 0)))));
         assert!(!accepted.covers(unsteady));
     }
 
@@ -158,7 +158,7 @@ mod tests {
         let mut covers = |round_trip| accepted.covers(distance((round_trip, 0)));
         assert!((0..100).all(|_| covers(250)));
         assert!(!covers(400));
-        assert!((0..FORGET_AFTER).all(|_| covers(1)));
+        assert!((0..FORGET_AFTER_SECONDS).all(|_| covers(1)));
         assert!(!covers(200));
     }
 }

@@ -4,7 +4,7 @@
 //! leader tests whether it reaches the service, asks the others to, and then tests again: the
 //! service may just have come back.
 //!
-//! Bounds: [`MAX_SEARCHES`] at once, and one for each duty in [`RETRY`].
+//! Bounds: [`MAX_SEARCHES`] at once, and one for each duty in [`RETRY_INTERVAL`].
 
 use std::fmt;
 use std::time::Duration;
@@ -24,7 +24,7 @@ pub const REACH: u8 = 35;
 /// How long a service has to answer a test.
 const TIMEOUT: Duration = Duration::from_secs(4);
 /// The time from one search for a successor to the next.
-const RETRY: Duration = Duration::from_secs(20);
+const RETRY_INTERVAL: Duration = Duration::from_secs(20);
 const MAX_SEARCHES: usize = 8;
 
 /// Work of the leader that needs a service outside the cluster.
@@ -140,7 +140,7 @@ impl Consensus {
         due.sort_by_key(|(_, at)| **at);
 
         let taken = due.into_iter().take(MAX_SEARCHES).map(|(duty, at)| {
-            *at = now + RETRY;
+            *at = now + RETRY_INTERVAL;
             duty.clone()
         });
         taken.collect()

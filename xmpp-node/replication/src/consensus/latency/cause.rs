@@ -18,7 +18,7 @@ const CAUSES: [(SlowCause, Metric, u32); 4] = [
 ];
 
 /// The margin of the stalls of a link, in milliseconds.
-const STALL_MARGIN: u32 = 1000;
+const STALL_MARGIN_MS: u32 = 1000;
 
 /// `median` gives the median of a figure among the voters that report it.
 pub(super) fn of(member: &Latency, median: impl Fn(Metric) -> u32) -> Option<SlowCause> {
@@ -40,7 +40,7 @@ pub(super) fn of(member: &Latency, median: impl Fn(Metric) -> u32) -> Option<Slo
 /// of its ends, so unlike the other delays, this one is known only if a whole majority reports
 /// less.
 pub(super) fn is_unsteady(member: &Latency, of_majority: impl Fn() -> Option<u32>) -> bool {
-    let excess = member.stalls_ms.checked_sub(STALL_MARGIN);
+    let excess = member.stalls_ms.checked_sub(STALL_MARGIN_MS);
     excess.is_some_and(|excess| of_majority().is_some_and(|it| excess / MAJORITY_FACTOR >= it))
 }
 

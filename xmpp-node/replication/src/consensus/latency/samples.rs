@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use xmpp_base::runtime::ticks;
 use xmpp_node_api::status::Latency;
 
-use crate::peer::{RoundTrip, STALL, STALL_MEMORY};
+use crate::peer::{RoundTrip, STALL_MEMORY, STALL_THRESHOLD};
 
 const SECOND: Duration = Duration::from_secs(1);
 /// The longest wait of so many seconds is reported, so that a member which compares its own second
@@ -119,7 +119,11 @@ impl Samples {
         let cpu_wait = millis(ended.cpu_wait);
         keep(&mut self.cpu_waits, cpu_wait, SAMPLES);
         // A pause counts like the stall that it causes on the links of other members.
-        let pause = if ended.cpu_wait < STALL { 0 } else { cpu_wait };
+        let pause = if ended.cpu_wait < STALL_THRESHOLD {
+            0
+        } else {
+            cpu_wait
+        };
         keep(&mut self.pauses, pause, STALL_MEMORY.as_secs() as usize);
         self.store_reads
             .retain(|(_, at)| now < *at + STORE_READ_LIFETIME);

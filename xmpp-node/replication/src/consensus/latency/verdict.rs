@@ -12,7 +12,7 @@ use xmpp_node_api::status::SlowCause;
 
 /// A second is late if a command waits for this long, plus [`MAJORITY_FACTOR`] times as long as on
 /// a majority.
-pub(super) const TOLERATED: Duration = Duration::from_millis(500);
+pub(super) const TOLERATED_DELAY: Duration = Duration::from_millis(500);
 pub(super) const MAJORITY_FACTOR: u32 = 3;
 /// The points of a late second.
 const LATE_POINTS: u64 = 3;
@@ -78,8 +78,8 @@ impl Observations {
 
     /// Whether commands would be late, if the member had any.
     fn would_be_late(&self) -> bool {
-        let has_long_delay = self.impairment.is_some() && self.longest_delay >= TOLERATED;
-        self.has_streams && (has_long_delay || self.queued_entries >= TOLERATED)
+        let has_long_delay = self.impairment.is_some() && self.longest_delay >= TOLERATED_DELAY;
+        self.has_streams && (has_long_delay || self.queued_entries >= TOLERATED_DELAY)
     }
 }
 
@@ -143,10 +143,10 @@ impl Verdict {
         // users helps nobody.
         let is_worse = seen
             .majority
-            .is_some_and(|it| own > TOLERATED + MAJORITY_FACTOR * it);
+            .is_some_and(|it| own > TOLERATED_DELAY + MAJORITY_FACTOR * it);
         // A slow leader makes all members late, so only its successor can prove that it is the
         // cause. Until then it collects all but the last points.
-        let is_suspect = own > TOLERATED && (seen.majority.is_none() || is_impaired);
+        let is_suspect = own > TOLERATED_DELAY && (seen.majority.is_none() || is_impaired);
 
         // Without proof, the points stop below the threshold. A member that is not impaired gets
         // just enough to make the others time commands.

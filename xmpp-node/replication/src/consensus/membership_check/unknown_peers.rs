@@ -4,7 +4,7 @@
 //! An old copy of a directory may be from before they joined. Then none of the members that it
 //! knows can tell it that it is outdated, so it asks these nodes too. They count for no quorum.
 //!
-//! Bounds: [`MAX_MEMBERS`] nodes, each for [`KEPT`] after its last question.
+//! Bounds: [`MAX_MEMBERS`] nodes, each for [`PEER_LIFETIME`] after its last question.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use crate::consensus::members::MAX_MEMBERS;
 
 /// Members ask twice a second.
-const KEPT: Duration = Duration::from_secs(2);
+const PEER_LIFETIME: Duration = Duration::from_secs(2);
 
 /// The address of each of these nodes, and the time of its last request.
 #[derive(Debug, Default)]
@@ -33,7 +33,7 @@ impl UnknownPeers {
     /// The ids and addresses of the nodes that have asked recently.
     pub(super) fn recent(&self) -> Vec<(u64, String)> {
         let mut known = self.0.lock();
-        known.retain(|_, (_, asked)| asked.elapsed() < KEPT);
+        known.retain(|_, (_, asked)| asked.elapsed() < PEER_LIFETIME);
         known
             .iter()
             .map(|(id, (address, _))| (*id, address.clone()))

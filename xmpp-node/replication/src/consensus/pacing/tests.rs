@@ -35,7 +35,7 @@ impl Stream {
             messages: 0,
         };
         assert_eq!(stream.append(10), (1, 0), "the first one never waits");
-        stream.pacing.busy = Some((stream.now - STEADY, stream.now));
+        stream.pacing.busy = Some((stream.now - MIN_BURST_TIME, stream.now));
         stream
     }
 
@@ -86,11 +86,11 @@ impl Stream {
 #[test]
 fn light_traffic_never_waits() {
     let mut stream = Stream::busy(false);
-    stream.after(HOLD);
+    stream.after(MAX_HOLD_TIME);
     for index in 2..12 {
         assert_eq!(stream.append(10).0, index);
         assert_eq!(stream.commit(index), (index, index));
-        stream.after(STEADY / 10);
+        stream.after(MIN_BURST_TIME / 10);
     }
     assert_eq!(stream.append(10), (11, 11), "now it is steady");
 }
@@ -108,18 +108,21 @@ fn another_member_gets_many_entries_in_one_message() {
     for index in 2..=10 {
         stream.append(10);
         stream.commit(index);
-        assert_eq!(stream.after(HEDGE), (1, 0));
+        assert_eq!(stream.after(MIN_HEDGE), (1, 0));
     }
-    assert_eq!((stream.after(HOLD), stream.messages), ((10, 10), 2));
+    assert_eq!(
+        (stream.after(MAX_HOLD_TIME), stream.messages),
+        ((10, 10), 2)
+    );
 }
 
 #[test]
 fn all_members_get_an_entry_that_is_not_committed_in_time() {
     let mut stream = Stream::busy(false);
     stream.append(10);
-    stream.after(HEDGE / 2);
+    stream.after(MIN_HEDGE / 2);
     assert_eq!(stream.append(10), (1, 0));
-    assert_eq!(stream.after(HEDGE / 2), (3, 0));
+    assert_eq!(stream.after(MIN_HEDGE / 2), (3, 0));
 }
 
 #[test]
@@ -134,14 +137,20 @@ fn the_time_for_a_commit_follows_the_disks_but_not_a_single_stall() {
         }
         (stream.messages - before, stream.pacing.hedge())
     };
-    commits(40, 2 * HEDGE);
-    let (messages, hedge) = commits(100, 2 * HEDGE);
+    commits(40, 2 * MIN_HEDGE);
+    let (messages, hedge) = commits(100, 2 * MIN_HEDGE);
     assert_eq!(messages, 5, "one for each HOLD");
-    assert!((5 * HEDGE..=6 * HEDGE).contains(&hedge), "{hedge:?}");
+    assert!(
+        (5 * MIN_HEDGE..=6 * MIN_HEDGE).contains(&hedge),
+        "{hedge:?}"
+    );
     let (messages, hedge) = commits(1, MAX_HEDGE / 2);
-    assert!(messages == 1 && hedge < 8 * HEDGE, "{messages}, {hedge:?}");
-    assert_eq!(commits(40, HEDGE / 10).1, HEDGE);
-    assert_eq!(commits(40, HOLD).1, MAX_HEDGE);
+    assert!(
+        messages == 1 && hedge < 8 * MIN_HEDGE,
+        "{messages}, {hedge:?}"
+    );
+    assert_eq!(commits(40, MIN_HEDGE / 10).1, MIN_HEDGE);
+    assert_eq!(commits(40, MAX_HOLD_TIME).1, MAX_HEDGE);
 }
 
 #[test]
@@ -162,7 +171,7 @@ fn a_member_that_is_often_concerned_races_the_others_only_now_and_then() {
     stream.commit(1);
     let mut races = 0;
     for index in 2..=201 {
-        stream.after(RACE / 50);
+        stream.after(RACE_INTERVAL / 50);
         races += usize::from(stream.append(10).0 == index);
         stream.commit(index);
         if index % 3 == 0 {
@@ -201,7 +210,7 @@ fn whatever_happens_a_member_gets_everything_in_order_and_in_time() {
             let max = if member.0.max(stream.leader.1) < stream.leader.0 {
                 stream.pacing.hedge()
             } else {
-                HOLD
+                MAX_HOLD_TIME
             };
             match stream.pacing.deadline() {
                 Some(at) => assert!(stream.now < at && at <= stream.now + max, "{seed}"),

@@ -23,7 +23,7 @@ use crate::store::Store;
 
 const DEFAULT_LIMIT: u32 = 20;
 /// The milliseconds by which the two copies of an imported message may be apart.
-const COPY_SKEW: u64 = 2000;
+const COPY_SKEW_MS: u64 = 2000;
 const REMAINS_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(crate) async fn find_messages(
@@ -108,7 +108,7 @@ async fn other_copy(
     };
 
     let query = Query {
-        times: message.time.saturating_sub(COPY_SKEW)..=message.time + COPY_SKEW,
+        times: message.time.saturating_sub(COPY_SKEW_MS)..=message.time + COPY_SKEW_MS,
         ..Query::of(collection)
     };
     let ids = message.references();

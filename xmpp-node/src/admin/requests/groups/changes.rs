@@ -33,7 +33,7 @@ use crate::admin::requests::state::{Reader, Writer};
 use crate::admin::requests::users::lists::show_user;
 
 /// How long a request waits for its change to reach all users. After that, it continues unattended.
-const SETTLING: Duration = Duration::from_secs(3);
+const SETTLING_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(crate) async fn set_group(
     state: &Writer,
@@ -502,7 +502,7 @@ async fn await_groups(state: &Reader) {
             sleep(Duration::from_millis(20)).await;
         }
     };
-    timeout(SETTLING, settled).await.ok();
+    timeout(SETTLING_TIMEOUT, settled).await.ok();
 }
 
 fn check_name(field: &str, name: &str) -> Result<(), AdminError> {

@@ -4,7 +4,7 @@
 //! long as each page has taken, so that stanzas come first. An erasure reads each archive
 //! backwards, because it announces only the newest [`MAX_NOTICES`] messages one by one.
 //!
-//! Bounds: a request ends after [`STEP_TIME`], or with [`PAGE_BYTES`] of messages.
+//! Bounds: a request ends after [`MAX_STEP_TIME`], or with [`PAGE_BYTES`] of messages.
 
 use std::time::Duration;
 
@@ -29,7 +29,7 @@ use crate::admin::requests::users::lists::show_user;
 use crate::auth::domains::address;
 use crate::store::Store;
 
-const STEP_TIME: Duration = Duration::from_secs(2);
+const MAX_STEP_TIME: Duration = Duration::from_secs(2);
 const MAX_NOTICES: usize = 100;
 
 /// A pass over all rooms for the messages of one user.
@@ -65,7 +65,7 @@ struct Written {
 
 impl Scan<'_> {
     fn has_time(&self) -> bool {
-        !self.is_done && self.began.elapsed() < STEP_TIME
+        !self.is_done && self.began.elapsed() < MAX_STEP_TIME
     }
 
     /// The `after` of the next request. No bare JID has a space.

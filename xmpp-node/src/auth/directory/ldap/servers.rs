@@ -65,7 +65,16 @@ impl Server {
         lookup: impl Future<Output = io::Result<Vec<SocketAddr>>>,
     ) -> Result<Vec<SocketAddr>, DirectoryFault> {
         let works = self.history.lock().preferred.is_some();
-        let found = match timeout(if works { QUICK_LOOKUP } else { LOOKUP }, lookup).await {
+        let found = match timeout(
+            if works {
+                QUICK_LOOKUP_TIMEOUT
+            } else {
+                LOOKUP_TIMEOUT
+            },
+            lookup,
+        )
+        .await
+        {
             Ok(Ok(found)) => {
                 self.history.lock().resolved.clone_from(&found);
                 found
@@ -134,9 +143,9 @@ fn host_and_port(url: &str) -> String {
 
 const MAX_ADDRESSES: usize = 32;
 /// Longer than the 5 s after which a resolver asks its second name server.
-const LOOKUP: Duration = Duration::from_secs(7);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(7);
 /// The timeout of a lookup while a known address works.
-const QUICK_LOOKUP: Duration = Duration::from_secs(1);
+const QUICK_LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[cfg(test)]
 mod tests {

@@ -4,7 +4,7 @@
 //! take turns, so that one who keeps failing delays the others but does not lock them out.
 //!
 //! Bounds: a request counts from its start, until the issuer accepts it. After [`BURST_REQUESTS`]
-//! of them, an address can cause one in each [`INTERVAL`]. A login waits for at most
+//! of them, an address can cause one in each [`REQUEST_INTERVAL`]. A login waits for at most
 //! [`QUEUE_TIMEOUT`].
 
 use std::hash::BuildHasher as _;
@@ -64,9 +64,11 @@ impl Allowance {
 
         loop {
             let now = Instant::now();
-            let wait = bucket.lock().wait(INTERVAL, INTERVAL * BURST_REQUESTS, now);
+            let wait = bucket
+                .lock()
+                .wait(REQUEST_INTERVAL, REQUEST_INTERVAL * BURST_REQUESTS, now);
             if wait.is_zero() {
-                bucket.lock().take(INTERVAL, now);
+                bucket.lock().take(REQUEST_INTERVAL, now);
                 return;
             }
             let _ = timeout(wait, self.0.refunded.notified()).await;
@@ -75,7 +77,10 @@ impl Allowance {
 
     /// The issuer has accepted the request, so it no longer counts.
     pub(super) fn refund(self) {
-        self.0.bucket.lock().refund(INTERVAL, Instant::now());
+        self.0
+            .bucket
+            .lock()
+            .refund(REQUEST_INTERVAL, Instant::now());
         self.0.refunded.notify_one();
     }
 }
@@ -87,5 +92,5 @@ impl Expires for Allowance {
 }
 
 const BURST_REQUESTS: u32 = 30;
-const INTERVAL: Duration = Duration::from_secs(2);
+const REQUEST_INTERVAL: Duration = Duration::from_secs(2);
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);

@@ -238,7 +238,7 @@ impl<'a> Attempt<'a> {
         let key = hasher.hash_one(code.expose());
         let earlier = {
             let table = unfinished.lock();
-            let recent = table.get(key).filter(|it| it.at.elapsed() < KEPT);
+            let recent = table.get(key).filter(|it| it.at.elapsed() < TOKEN_LIFETIME);
             recent.map(|it| it.issued.clone())
         };
         let may_be_spent = earlier.is_some();
@@ -470,4 +470,4 @@ fn standard(error: &str) -> &str {
 }
 
 /// How long the tokens of an unfinished login can be used.
-const KEPT: Duration = Duration::from_secs(60);
+const TOKEN_LIFETIME: Duration = Duration::from_secs(60);

@@ -1,8 +1,8 @@
 //! Decides when a link that has fallen behind lets the senders in its queue take turns.
 //!
 //! The link writes nothing while its command is under way, because positions after the last written
-//! stanza change. A link that catches up within [`INTERVAL`], or has only one sender, proposes
-//! nothing.
+//! stanza change. A link that catches up within [`SORTING_INTERVAL`], or has only one sender,
+//! proposes nothing.
 
 use std::time::Duration;
 
@@ -26,7 +26,8 @@ impl Link<'_> {
     pub(super) fn fill_fairly(&mut self, router: &Router, session: &Session, now: Duration) {
         let queuing = &mut self.queuing;
         let queue = &session.queue;
-        let pause = INTERVAL + PER_STANZA * u32::try_from(queue.len()).unwrap_or(u32::MAX);
+        let pause =
+            SORTING_INTERVAL + TIME_PER_STANZA * u32::try_from(queue.len()).unwrap_or(u32::MAX);
         if let Some(request) = queuing.request {
             if self.attachment.links.applied.last_request() < request {
                 return;
@@ -47,10 +48,10 @@ impl Link<'_> {
         }
         self.fill(router, session, now);
         let is_behind = queue.end() > self.in_flight.written();
-        self.queuing.due = is_behind.then(|| self.queuing.due.unwrap_or(now + INTERVAL));
+        self.queuing.due = is_behind.then(|| self.queuing.due.unwrap_or(now + SORTING_INTERVAL));
     }
 }
 
-const INTERVAL: Duration = Duration::from_millis(500);
+const SORTING_INTERVAL: Duration = Duration::from_millis(500);
 /// `apply` reads the whole queue, so a long one is sorted less often.
-const PER_STANZA: Duration = Duration::from_micros(50);
+const TIME_PER_STANZA: Duration = Duration::from_micros(50);

@@ -19,7 +19,7 @@ use crate::web::admin::parts::count;
 use crate::web::admin::{Admin, Page};
 
 /// Browsers and proxies wait longer than this for a page.
-const ERASURE_TIME: Duration = Duration::from_secs(15);
+const ERASURE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The part of an export that comes next.
 #[derive(Clone, Copy)]
@@ -125,7 +125,7 @@ pub(super) async fn erase_messages(
         erased = erased.saturating_add(step.messages);
         unknown = unknown.saturating_add(step.unknown_authors);
         request.after = step.next;
-        if request.after.is_none() || began.elapsed() >= ERASURE_TIME {
+        if request.after.is_none() || began.elapsed() >= ERASURE_TIMEOUT {
             break;
         }
     }

@@ -52,7 +52,11 @@ fn cost(archives: u64, copies: u64, messages: u64) -> [u64; 2] {
         database.write_and_index(&batch).expect("written");
         suite::index(&database);
     }
-    database.writer.lock().truncate(BUSY).expect("written");
+    database
+        .writer
+        .lock()
+        .truncate(BUSY_TIMEOUT)
+        .expect("written");
 
     [steps.load(Ordering::Relaxed), written() - before].map(|it| it / messages)
 }

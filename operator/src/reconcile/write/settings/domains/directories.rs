@@ -1,8 +1,8 @@
 //! Tries the settings of directories before they replace working ones, and reports directories that
 //! fail.
 //!
-//! Bound: a failed trial is repeated after [`RETRY`] at the earliest, since a directory may lock an
-//! account after some failed binds.
+//! Bound: a failed trial is repeated after [`RETRY_DELAY`] at the earliest, since a directory may
+//! lock an account after some failed binds.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -24,7 +24,7 @@ use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::settings::domains::{Desired, Kind, field_of};
 use crate::settings::records::{DIRECTORY_NAMESPACES, DIRECTORY_PORTS};
 
-const RETRY: Duration = Duration::from_secs(30);
+const RETRY_DELAY: Duration = Duration::from_secs(30);
 
 /// The outcomes of trials with their times, by a hash of the member and the request.
 pub(in crate::reconcile) type Trials = BTreeMap<u64, (Instant, Option<DirectoryFault>)>;
@@ -147,7 +147,7 @@ impl Trial<'_> {
 
         let outcome = match self.known.get(&key) {
             Some(known @ (at, problem))
-                if at.elapsed() < RETRY || (is_new && problem.is_none()) =>
+                if at.elapsed() < RETRY_DELAY || (is_new && problem.is_none()) =>
             {
                 known.clone()
             }

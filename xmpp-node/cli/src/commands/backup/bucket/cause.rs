@@ -9,7 +9,7 @@ use xmpp_node_api::wire_text::NOT_IN_TIME;
 use crate::{Failure, managed};
 
 /// Stores refuse requests whose time differs from their own by more than a quarter of an hour.
-const CLOCKS_AGREE: SignedDuration = SignedDuration::from_mins(10);
+const MAX_CLOCK_SKEW: SignedDuration = SignedDuration::from_mins(10);
 const CHECK_IDENTITY: &str =
     "check the token and role of the workload identity, and the trust policy of the role";
 const SET_CLOCK: &str = "correct the clock, and synchronize it with a time service such as chrony";
@@ -101,7 +101,7 @@ fn check_url() -> String {
 fn explained(answer: &Answer, bucket: &str, operation: Operation) -> (String, String) {
     let (verb, right) = operation.described();
     let (why, fix): (String, &str) = match answer.code.as_deref() {
-        Some(_) if answer.status == 403 && answer.ahead.abs() > CLOCKS_AGREE => (
+        Some(_) if answer.status == 403 && answer.ahead.abs() > MAX_CLOCK_SKEW => (
             format!(
                 "the clocks of this machine and the S3 service differ by {} minutes",
                 answer.ahead.as_mins()

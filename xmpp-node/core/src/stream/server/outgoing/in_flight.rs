@@ -114,7 +114,7 @@ impl InFlight {
         if is_due {
             self.asked = self.written();
             self.unasked_bytes = 0;
-            self.ask_at = now + REPEAT;
+            self.ask_at = now + REPEAT_INTERVAL;
         }
         is_due
     }
@@ -171,7 +171,7 @@ impl InFlight {
         }
         let is_silent = self.mode == Mode::Plain
             && !self.is_empty()
-            && now >= self.progress_at + SILENCE + time_to_read(self.largest);
+            && now >= self.progress_at + SILENCE_TIMEOUT + time_to_read(self.largest);
         self.window = if is_silent {
             MAX_WINDOW
         } else {
@@ -210,13 +210,13 @@ fn time_to_read(bytes: usize) -> Duration {
 const MIN_WINDOW: usize = 32 << 10;
 const MAX_WINDOW: usize = 512 << 10;
 const RATE_PERIOD: Duration = Duration::from_secs(1);
-/// Even the slowest peer reaches the first ping in this time. It is shorter than [`REPEAT`], whose
-/// timer wakes the link.
-const SILENCE: Duration = Duration::from_secs(4);
+/// Even the slowest peer reaches the first ping in this time. It is shorter than
+/// [`REPEAT_INTERVAL`], whose timer wakes the link.
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(4);
 const REQUEST_BYTES: usize = 64 << 10;
 const ACK_DELAY: Duration = Duration::from_millis(100);
 const PING_DELAY: Duration = Duration::from_millis(500);
-const REPEAT: Duration = Duration::from_secs(5);
+const REPEAT_INTERVAL: Duration = Duration::from_secs(5);
 const ACK_TIMEOUT: Duration = Duration::from_secs(15);
 /// The peer may first have to connect to this cluster, and may try a failed node.
 const PING_TIMEOUT: Duration = Duration::from_secs(30);
