@@ -39,8 +39,9 @@ use super::{StreamContext, StreamGate};
 /// `timing.idle_timeout`, so by default a stream ends 40 s after its peer, which answered before,
 /// has sent its last byte.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
-/// See [`Bound::has_long_queue`]: stanzas and bytes.
-const LONG_QUEUE: (u64, u64) = (1000, 4 << 20);
+/// See [`Bound::has_long_queue`].
+const LONG_QUEUE_STANZAS: u64 = 1000;
+const LONG_QUEUE_BYTES: u64 = 4 << 20;
 
 /// The session of a stream.
 pub(super) enum ServedSession {
@@ -352,7 +353,7 @@ impl ServedSession {
                 }
 
                 let (stanzas, bytes) = session.queue_limits(&router.limits());
-                let has_long_queue = stanzas >= LONG_QUEUE.0 && bytes >= LONG_QUEUE.1;
+                let has_long_queue = stanzas >= LONG_QUEUE_STANZAS && bytes >= LONG_QUEUE_BYTES;
                 if has_long_queue && session.is_client() {
                     confirmation = confirmation.with_debounce();
                 }

@@ -36,7 +36,8 @@ use section::{SectionReader, UNREADABLE, write_section};
 
 const VERSION: u8 = 9;
 /// The tag and the version of the kernel's section.
-const KERNEL: (&str, u32) = ("kernel", 1);
+const KERNEL_TAG: &str = "kernel";
+const KERNEL_VERSION: u32 = 1;
 /// The tag of the section for what routes have besides their sessions.
 const ROUTES: &str = "routes";
 
@@ -73,7 +74,7 @@ impl Router {
         write_section(
             out,
             &(
-                KERNEL,
+                (KERNEL_TAG, KERNEL_VERSION),
                 self.level,
                 &self.former,
                 self.budgets_set(),
@@ -133,7 +134,7 @@ impl Router {
     fn read_sections(input: &mut dyn Read) -> io::Result<Self> {
         let mut section = SectionReader::open(input)?;
         let (_, version): (String, u32) = section.value()?;
-        if version > KERNEL.1 {
+        if version > KERNEL_VERSION {
             return Err(invalid(Newer::new("section version", version)));
         }
         let level = read_level(&mut section)?;

@@ -93,11 +93,11 @@ impl Decoder<'_> {
         }
         loop {
             self.input
-                .allocate(size_of::<Content>() + OMEMO_HINT.1.len())?;
+                .allocate(size_of::<Content>() + OMEMO_HINT.len())?;
             let content = match self.input.byte()? {
                 END_OF_CONTENT => return Ok(()),
                 STRING => Content::Text(self.string()?),
-                code if code == OMEMO_HINT.0 => Content::Text(OMEMO_HINT.1.to_owned()),
+                OMEMO_HINT_CODE => Content::Text(OMEMO_HINT.to_owned()),
                 code => {
                     let mut child = self.start_tag(code, &element.namespace)?;
                     self.content(&mut child, depth + 1)?;
@@ -149,12 +149,10 @@ const FIRST_ATTRIBUTE: u8 = 3;
 const ELEMENT: u8 = 2;
 const ELEMENT_WITH_NAMESPACE: u8 = 3;
 const END_OF_CONTENT: u8 = 4;
+const OMEMO_HINT_CODE: u8 = 9;
 /// The only text that has a code.
-const OMEMO_HINT: (u8, &str) = (
-    9,
-    "I sent you an OMEMO encrypted message but your client doesn\u{2019}t seem to support that. \
-     Find more information on https://conversations.im/omemo",
-);
+const OMEMO_HINT: &str = "I sent you an OMEMO encrypted message but your client doesn\u{2019}t seem to support that. \
+     Find more information on https://conversations.im/omemo";
 
 const ADDRESS: &str = "http://jabber.org/protocol/address";
 const EVENT: &str = "http://jabber.org/protocol/pubsub#event";

@@ -37,7 +37,8 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// How often a part looks for space in the journal.
 const SPACE_PERIOD: Duration = Duration::from_millis(50);
 /// How long, and for how many bytes, the body of a refused request is still read.
-const LINGER: (Duration, usize) = (Duration::from_secs(2), 1 << 20);
+const LINGER_TIMEOUT: Duration = Duration::from_secs(2);
+const MAX_LINGER_BYTES: usize = 1 << 20;
 
 const GONE: UploadError = UploadError(
     StatusCode::GONE,
@@ -226,7 +227,7 @@ async fn next(body: &mut Incoming) -> Result<Option<Bytes>, UploadError> {
 /// Reads on for a while. A socket that is closed with unread bytes is reset, and its client may
 /// then not see the answer.
 pub(super) async fn linger(body: &mut Incoming) {
-    let (time, mut left) = LINGER;
+    let mut left = MAX_LINGER_BYTES;
     let reading = async {
         while left > 0
             && let Ok(Some(bytes)) = next(body).await
@@ -234,5 +235,5 @@ pub(super) async fn linger(body: &mut Incoming) {
             left = left.saturating_sub(bytes.len());
         }
     };
-    let _ = timeout(time, reading).await;
+    let _ = timeout(LINGER_TIMEOUT, reading).await;
 }

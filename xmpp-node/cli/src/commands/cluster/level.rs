@@ -60,8 +60,8 @@ impl<'a> Levels<'a> {
         members.sort_by_key(|member| member.name);
 
         let rise = level.current + 1..=level.supported;
-        let effects = match rise.contains(&EFFECTS.0.0) {
-            true => EFFECTS.1,
+        let effects = match rise.contains(&EFFECTS_LEVEL.0) {
+            true => EFFECTS,
             false => &[],
         };
         Self {
@@ -117,7 +117,7 @@ impl<'a> Levels<'a> {
     }
 
     fn effects_text(&self) -> String {
-        let line = |it: &&str| format!("Effect: from level {}, {it}\n", EFFECTS.0);
+        let line = |it: &&str| format!("Effect: from level {}, {it}\n", EFFECTS_LEVEL);
         self.effects.iter().map(line).collect()
     }
 }
@@ -167,7 +167,7 @@ pub(super) async fn raise(
             ),
         ));
     }
-    if to >= EFFECTS.0.0 {
+    if to >= EFFECTS_LEVEL.0 {
         say(levels.effects_text());
     }
     if !yes {
@@ -180,26 +180,25 @@ pub(super) async fn raise(
     done(client, output, &Request::RaiseLevel { to }, &text).await
 }
 
-/// The level that changes defaults for existing clusters, and each change.
-const EFFECTS: (Level, &[&str]) = (
-    Level(10),
-    &[
-        "all applications create private rooms, and post for a user only where that user may speak (undo: `xmpp app set NAME --private-rooms=false`)",
-        "members-only rooms of users are persistent, and keep their history",
-        "open rooms with members or groups stay open; the doctor lists them, and `xmpp room close` makes them private",
-        "an incoming hook stops when its room ends, and a hook whose room is missing waits for `xmpp room add`",
-        "files with a retention of 30 days last as long as archived messages, until you set a retention again",
-        "offline messages expire with the archive, and files with a room's messages; existing retentions begin that after 7 days (see `xmpp erasure list`)",
-        "owners cannot end rooms that are read-only or have a retention",
-        "uploads are refused when a tenth of the stores' disks is left",
-        "a cluster that is restored from a later backup calls no webhooks until `xmpp cluster take-over`",
-        "a new password from an administrator, an application, a Secret or an import ends the user's sessions",
-        "an OpenID Connect login without groups ends the issuer's memberships, if its app has had the claim before",
-        "Jitsi neither shows the claims of tokens nor stores private chat, unless presence-identity or store-messages was set",
-        "other rooms do not show the claims of tokens (undo: `xmpp domain set DOMAIN --show-claims`)",
-        "an application learns of conferences only if it names Jitsi's domains, or has the format event_sync",
-    ],
-);
+/// The level that changes defaults for existing clusters.
+const EFFECTS_LEVEL: Level = Level(10);
+/// What changes at [`EFFECTS_LEVEL`].
+const EFFECTS: &[&str] = &[
+    "all applications create private rooms, and post for a user only where that user may speak (undo: `xmpp app set NAME --private-rooms=false`)",
+    "members-only rooms of users are persistent, and keep their history",
+    "open rooms with members or groups stay open; the doctor lists them, and `xmpp room close` makes them private",
+    "an incoming hook stops when its room ends, and a hook whose room is missing waits for `xmpp room add`",
+    "files with a retention of 30 days last as long as archived messages, until you set a retention again",
+    "offline messages expire with the archive, and files with a room's messages; existing retentions begin that after 7 days (see `xmpp erasure list`)",
+    "owners cannot end rooms that are read-only or have a retention",
+    "uploads are refused when a tenth of the stores' disks is left",
+    "a cluster that is restored from a later backup calls no webhooks until `xmpp cluster take-over`",
+    "a new password from an administrator, an application, a Secret or an import ends the user's sessions",
+    "an OpenID Connect login without groups ends the issuer's memberships, if its app has had the claim before",
+    "Jitsi neither shows the claims of tokens nor stores private chat, unless presence-identity or store-messages was set",
+    "other rooms do not show the claims of tokens (undo: `xmpp domain set DOMAIN --show-claims`)",
+    "an application learns of conferences only if it names Jitsi's domains, or has the format event_sync",
+];
 
 /// How long members need to learn each other's releases. They ask once a second.
 const RELEASE_REPORT_TIMEOUT: Duration = Duration::from_secs(2);

@@ -19,9 +19,9 @@ use crate::router::{Added, ConfigureError, Effects};
 use crate::stanza::{self, RoutedStanza};
 use crate::xml::{Xml, element};
 
-/// The node and the name of each command.
-const CONTACT: (&str, &str) = ("urn:xmpp:invite#invite", "Invite a contact");
-const ACCOUNT: (&str, &str) = ("urn:xmpp:invite#create-account", "Invite a new user");
+/// The nodes of the two commands.
+const CONTACT_NODE: &str = "urn:xmpp:invite#invite";
+const ACCOUNT_NODE: &str = "urn:xmpp:invite#create-account";
 /// How the payload of a reply with a placeholder begins.
 const REPLY: &[u8] = b"<command xmlns='http://jabber.org/protocol/commands' node='urn:xmpp:invite#";
 
@@ -38,8 +38,8 @@ pub(super) fn answer(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
     let user = user.filter(|it| it.domain() == iq.domain && !cx.is_temporary(iq.sender));
     let is_inviter = user.as_ref().is_some_and(|it| table(cx).is_inviter(it));
     let offered = [
-        user.as_ref().map(|_| CONTACT),
-        is_inviter.then_some(ACCOUNT),
+        user.as_ref().map(|_| (CONTACT_NODE, "Invite a contact")),
+        is_inviter.then_some((ACCOUNT_NODE, "Invite a new user")),
     ];
     let mut offered = offered.into_iter().flatten();
     let query = element("query").ns(iq.request.2).attr("node", &node);
@@ -58,7 +58,7 @@ pub(super) fn answer(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
                 disco::features([ns::COMMANDS, ns::FORM]),
             ]))
         }
-        _ if node != CONTACT.0 && node != ACCOUNT.0 => iq.not_found(),
+        _ if node != CONTACT_NODE && node != ACCOUNT_NODE => iq.not_found(),
         (_, None) => Some(Outcome::Explained(
             StanzaCondition::Forbidden,
             "Only registered users of this domain can create invitations",
@@ -83,7 +83,7 @@ fn execute(cx: &mut Effects<'_>, iq: &Iq<'_>, node: &str, user: Jid) -> Outcome 
     } else {
         None
     };
-    let (kind, address) = match (node == ACCOUNT.0, refusal) {
+    let (kind, address) = match (node == ACCOUNT_NODE, refusal) {
         (true, Some(text)) => return Outcome::Explained(StanzaCondition::Forbidden, text),
         (true, None) => (Kind::Account, Jid::from_normalized(user.domain()).ok()),
         (false, Some(_)) => (Kind::Contact, None),

@@ -20,9 +20,10 @@ const MOVE: &str = "features/breakout-rooms/move-to-room";
 /// The most breakout rooms of a conference, and the most bytes of a name.
 const MAX_ROOMS: usize = 200;
 const MAX_NAME_BYTES: usize = 256;
-/// How long a conference with breakout rooms, and one whose lobby the server has opened, outlasts
-/// its last participant, in milliseconds.
-const EMPTY: (u64, u64) = (5_000, 60_000);
+/// How long a conference with breakout rooms outlasts its last participant.
+const BREAKOUT_GRACE_MS: u64 = 5_000;
+/// How long a conference whose lobby the server has opened outlasts its last participant.
+const LOBBY_GRACE_MS: u64 = 60_000;
 /// The stanzas after which one tick leaves the other conferences to the next.
 const BATCH_SIZE: usize = 4096;
 
@@ -226,8 +227,8 @@ pub(super) fn settle(cx: &mut Effects<'_>, site: &Site, main: BareJid<'_>) {
     let was_pinned = room.traits.pinned;
     let is_awaited = head.awaits_host || head.lobby.is_some() && rules(cx).opens_lobbies();
     let grace = (head.room_counter > 0)
-        .then_some(EMPTY.0)
-        .or_else(|| is_awaited.then_some(EMPTY.1));
+        .then_some(BREAKOUT_GRACE_MS)
+        .or_else(|| is_awaited.then_some(LOBBY_GRACE_MS));
     let lobby = head
         .lobby
         .as_ref()

@@ -17,12 +17,13 @@ use crate::jid::{BareJid, Jid};
 use crate::modules::muc::{self, Occupant};
 use crate::router::Effects;
 
-/// How long a notice waits for further changes, and how much longer for each participant, in
-/// milliseconds.
-const DELAY: (u64, u64) = (300, 2);
-/// The bytes that one step sends to all its recipients together, and the milliseconds until the
-/// next one.
-const STEP: (usize, u64) = (1 << 20, 40);
+/// How long a notice waits for further changes.
+const NOTICE_DELAY_MS: u64 = 300;
+/// How much longer a notice waits for each participant.
+const DELAY_PER_PARTICIPANT_MS: u64 = 2;
+/// The bytes that one step sends to all its recipients together.
+const STEP_BYTES: usize = 1 << 20;
+const STEP_INTERVAL_MS: u64 = 40;
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -57,7 +58,7 @@ pub(super) fn announce(cx: &mut Effects<'_>, main: BareJid<'_>) {
     let Some(found) = conference(cx, main).filter(|it| it.head.room_counter > 0) else {
         return;
     };
-    let time = cx.now() + DELAY.0 + DELAY.1 * found.attendees.len() as u64;
+    let time = cx.now() + NOTICE_DELAY_MS + DELAY_PER_PARTICIPANT_MS * found.attendees.len() as u64;
     change(cx, main, |it| {
         it.head.update_at.get_or_insert(time);
         it.head.is_outdated |= it.head.updated.is_some();
@@ -119,11 +120,11 @@ pub(super) fn update(cx: &mut Effects<'_>, site: &Site, main: BareJid<'_>) {
         .collect();
     nicks.sort_unstable();
     let people = found.attendees.len();
-    let max = STEP.0.div_ceil(stanza.bytes.len());
+    let max = STEP_BYTES.div_ceil(stanza.bytes.len());
     let last = nicks.get(max - 1).filter(|_| nicks.len() > max).cloned();
     nicks.truncate(max);
     let rooms: Vec<Jid> = all_rooms(cx, main).map(BareJid::to_jid).collect();
-    let next = last.as_ref().map(|_| cx.now() + STEP.1);
+    let next = last.as_ref().map(|_| cx.now() + STEP_INTERVAL_MS);
     let is_outdated = change(cx, main, |it| {
         (it.head.update_at, it.head.updated) = (next, last);
         next.is_none() && std::mem::take(&mut it.head.is_outdated)
