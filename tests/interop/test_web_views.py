@@ -73,6 +73,10 @@ async def talking(site: Site, ann: Typist, bob: App, cyd: App) -> None:
     bob.post("It needs `lpadmin`:\n```sh\nlpadmin -p hall -E -v ipp://192.0.2.7\n```")
     cyd.post("> The new printer\n@ann can you order paper for it?")
     await ann.sees("order paper")
+    for _ in range(2):
+        await ann.page.keyboard.press("Shift+Tab")
+    await expect(ann.message("order paper")).to_be_focused()
+
     await ann.use("order paper", "Reply")
     await ann.page.keyboard.type("Ordered, it comes on Monday")
     await ann.check("replying")
@@ -89,6 +93,8 @@ async def talking(site: Site, ann: Typist, bob: App, cyd: App) -> None:
     await ann.attach("figures.png", chart(site.directory / "figures.png").read_bytes(), "image/png")
     await ann.attach("Order 4711.pdf", b"paper")
     await ann.is_settled()
+    bob.post(f"aesgcm://files.example.org/upload/1/offer.pdf#{'0' * 88}")
+    await expect(ann.message("offer.pdf")).to_contain_text("This encrypted file is on another server.")
     bob.post("", "<composing xmlns='http://jabber.org/protocol/chatstates'/>")
     await ann.use("Order 4711", "Delete")
     await ann.check("delete")

@@ -73,6 +73,7 @@ export function Log({ conversation, editor, row }: { conversation: Conversation;
                   message={message}
                   continues={!isNewDay && !isFirstUnread && continues(previous, message)}
                   isLinked={message === linked}
+                  isLast={at === messages.length - 1}
                   showsReach={message === acknowledged}
                 />
               </Fragment>
@@ -136,7 +137,7 @@ function continues(previous: Message | undefined, { original, text, isEncrypted 
   return isSameAuthor && original.time - previous.original.time < TOGETHER && !text?.replyTo;
 }
 
-/** The log is one stop for the Tab key, and the arrow keys move between its messages. */
+/** The arrow keys move between the messages of the log. */
 function moveFocus(event: KeyboardEvent): void {
   const step = !event.altKey && { ArrowDown: 1, ArrowUp: -1 }[event.key];
   if (!step || !(event.currentTarget instanceof HTMLElement)) return;

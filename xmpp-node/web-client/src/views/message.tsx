@@ -24,8 +24,16 @@ interface Props {
 
 const LONGEST_EXCERPT = 200;
 
-export function MessageView(props: Props & { editor: Editor; continues: boolean; isLinked: boolean; showsReach: boolean }) {
-  const { conversation, message, editor, continues, isLinked, showsReach } = props;
+interface Placement {
+  continues: boolean;
+  isLinked: boolean;
+  /** Shift+Tab from the field stops there. It would otherwise scroll to the last link, however old that is. */
+  isLast: boolean;
+  showsReach: boolean;
+}
+
+export function MessageView(props: Props & Placement & { editor: Editor }) {
+  const { conversation, message, editor, continues, isLinked, isLast, showsReach } = props;
   const { original, text, pending, isEncrypted } = message;
   const [isHovered, setHovered] = useState(false);
   const [hasFocus, setFocus] = useState(false);
@@ -45,7 +53,7 @@ export function MessageView(props: Props & { editor: Editor; continues: boolean;
         .flatMap(([it, isOn]) => (isOn ? it : []))
         .join(" ")}
       data-key={message.key}
-      tabIndex={-1}
+      tabIndex={isLast ? 0 : -1}
       onPointerEnter={() => setHovered(true)}
       onPointerLeave={() => setHovered(false)}
       onFocusIn={() => setFocus(true)}
@@ -101,6 +109,7 @@ function Body({ conversation, message: { text, removal, original } }: Props) {
     <>
       {words && <StyledText text={isAction ? `${conversation.nameOf(original)}${words.slice(3)}` : words} isAction={isAction} />}
       {file && <Attachment key={link} file={file} />}
+      {!file && link.startsWith("aesgcm://") && <p class="hint">{t("This encrypted file is on another server. Open it in an app.")}</p>}
     </>
   );
 
