@@ -20,7 +20,7 @@ export interface Page {
 }
 
 export const EMPTY: History = { rows: [], hasOlder: true, hasNewer: false, beyond: [], live: [] };
-export const MOST_ROWS = 500;
+export const MAX_ROWS = 500;
 
 export function withLive(history: History, part: Part): History {
   return { ...history, live: [...history.live, part] };
@@ -39,7 +39,7 @@ export function withMiddle(history: History, rows: readonly Part[]): History {
   return { ...history, rows, hasOlder: true, hasNewer: true, beyond: [] };
 }
 
-export function withOlder(history: History, page: Page, most = MOST_ROWS): History {
+export function withOlder(history: History, page: Page, most = MAX_ROWS): History {
   const all = [...page.rows, ...history.rows];
   const dropped = all.slice(most);
   const names = new Set(dropped.flatMap((it) => (targetOf(it.content) ? [] : [it.archiveId, it.originId, it.id])));
@@ -54,7 +54,7 @@ export function withOlder(history: History, page: Page, most = MOST_ROWS): Histo
   };
 }
 
-export function withNewer(history: History, page: Page, settled: readonly Part[], most = MOST_ROWS): History {
+export function withNewer(history: History, page: Page, settled: readonly Part[], most = MAX_ROWS): History {
   // A moderator's tombstone does not say which message it has corrected, so an earlier row could keep a removed text.
   const isOutdated = page.rows.some((it) => it.content.kind === "moderation");
   const all = isOutdated ? page.rows : [...history.rows, ...page.rows];

@@ -18,7 +18,7 @@ export interface Line {
 export const FENCE = "```";
 
 /** More spans than this would block the page, so the rest of such a text stays plain. */
-const MOST_SPANS = 1000;
+const MAX_SPANS = 1000;
 const OPENING_FENCE = /^```([\w+#-]{0,20})$/;
 const STYLES = { "*": "strong", "**": "strong", _: "emphasis", "~": "strike" } as const;
 
@@ -36,7 +36,7 @@ const SPAN = new RegExp(
 );
 
 export function blocksOf(text: string): Block[] {
-  const budget = { spans: MOST_SPANS };
+  const budget = { spans: MAX_SPANS };
   const blocks: Block[] = [];
   const lines = text.split("\n");
 

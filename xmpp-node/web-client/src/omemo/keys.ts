@@ -29,7 +29,7 @@ export interface Identity {
 }
 
 const PRE_KEYS = 100;
-const MOST_RETIRED = 20;
+const MAX_RETIRED = 20;
 /** How long a signed prekey is published, in milliseconds. */
 const SIGNED_LIFE = 30 * 86_400_000;
 
@@ -114,7 +114,7 @@ export class Keys {
     this.identity = {
       ...this.identity,
       preKeys: preKeys.filter((it) => it.keyId !== id),
-      retired: [...retired, ...used].slice(-MOST_RETIRED),
+      retired: [...retired, ...used].slice(-MAX_RETIRED),
     };
   }
 }

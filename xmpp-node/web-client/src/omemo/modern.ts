@@ -9,7 +9,7 @@ import { anyPreKey, bufferOf, type Sealed, type Version } from "./version";
 
 const KEY_BYTES = 32;
 const TAG_BYTES = 16;
-const MOST_PADDING = 150;
+const MAX_PADDING = 150;
 /** The first byte of a key exchange. Some apps repeat one without marking it. */
 const EXCHANGE = 0x08;
 const SIGN_BIT = 0x80;
@@ -52,7 +52,7 @@ export const modern: Version = {
   curveKey: (key, library) => library.ed25519PubKeyToCurvePubKey(key),
 
   async seal(action, from, chat) {
-    const padding = base64(randomBytes(1 + ((randomBytes(1)[0] ?? 0) % MOST_PADDING)));
+    const padding = base64(randomBytes(1 + ((randomBytes(1)[0] ?? 0) % MAX_PADDING)));
     // Converse.js finds an affix only if it repeats the namespace.
     const affix = (name: string, jid: string) => xml(name, { xmlns: NS.sce, jid });
     const affixes = [xml("rpad", {}, padding), affix("from", from), chat.kind === "room" && affix("to", chat.jid)];

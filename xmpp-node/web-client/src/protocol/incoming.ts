@@ -31,8 +31,8 @@ export interface Said {
   readonly wantsReceipt: boolean;
 }
 
-const MOST_REACTIONS = 20;
-const LONGEST_EMOJI = 32;
+const MAX_REACTIONS = 20;
+const MAX_EMOJI_LENGTH = 32;
 
 /** The message that a carbon copy (XEP-0280) carries, or else the stanza itself. Only the account sends such copies. */
 export function unwrapped(stanza: Xml, account: string): Xml {
@@ -133,8 +133,8 @@ export function payloadOf(parent: Xml, replaces: string | undefined): Content {
   const reactions = child(parent, "reactions", NS.reactions);
   if (reactions?.attrs.id) {
     const emojis = children(reactions, "reaction").map(textOf);
-    const plausible = emojis.filter((it) => it && it.length <= LONGEST_EMOJI);
-    return { kind: "reaction", target: reactions.attrs.id, emojis: plausible.slice(0, MOST_REACTIONS) };
+    const plausible = emojis.filter((it) => it && it.length <= MAX_EMOJI_LENGTH);
+    return { kind: "reaction", target: reactions.attrs.id, emojis: plausible.slice(0, MAX_REACTIONS) };
   }
 
   const replyTo = child(parent, "reply", NS.reply)?.attrs.id;

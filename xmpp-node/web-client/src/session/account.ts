@@ -15,7 +15,7 @@ import { pause } from "./waiting";
 /** A tab holds this lock while it changes the password, which ends the sessions of the others. */
 const CHANGING = "password-change";
 /** How long a logout waits for the server, in milliseconds. */
-const PATIENCE = 4000;
+const LOGOUT_TIMEOUT = 4000;
 
 export class Account {
   /** The tabs of 0.7.0 listen here too. */
@@ -113,7 +113,7 @@ export class Account {
     notes.erase("draft", "status", "closed", "unarchived", ...(keepsMessages ? [] : (["unlisted", "bounced", "unhandled"] as const)));
     await store.erase("outbox", "files", ...(keepsMessages ? [] : (["kept"] as const)));
     await eraseLeftovers();
-    await Promise.race([forgetting, pause(PATIENCE)]);
+    await Promise.race([forgetting, pause(LOGOUT_TIMEOUT)]);
     history.replaceState(null, "", location.pathname);
     restart();
   }

@@ -16,7 +16,7 @@ import type { Room } from "./room";
 import type { Session } from "./session";
 import { batched, Queue } from "./waiting";
 
-const MOST_PAGES = 5;
+const MAX_PAGES = 5;
 // In milliseconds.
 const DELAY = 1000;
 const RETRY = 15_000;
@@ -107,7 +107,7 @@ export class Conversations {
     const all: Listed[] = [];
     let before: string | undefined;
     try {
-      for (let pages = 0; pages < MOST_PAGES; pages++) {
+      for (let pages = 0; pages < MAX_PAGES; pages++) {
         const page = await link.ask(listConversations(before));
         all.push(...page.listed);
         before = page.next;

@@ -33,9 +33,9 @@ const WARN = 3;
 const GIVE_UP = 15;
 const LOGIN_TIMEOUT = 20;
 // In milliseconds.
-const LONGEST_DELAY = 5000;
+const MAX_DELAY = 5000;
 const ANSWER_TIMEOUT = 70_000;
-const MOST_MARKS = 100;
+const MAX_MARKS = 100;
 
 export class Link {
   readonly isOnline = signal(false);
@@ -97,7 +97,7 @@ export class Link {
 
     const number = this.stream.send(stanza);
     if (mark) this.marks.set(mark, number);
-    for (const old of [...this.marks.keys()].slice(0, -MOST_MARKS)) this.marks.delete(old);
+    for (const old of [...this.marks.keys()].slice(0, -MAX_MARKS)) this.marks.delete(old);
   }
 
   /** For what is worthless later, such as the state of typing. */
@@ -221,7 +221,7 @@ export class Link {
     if (!(await this.owner.disconnected(ending))) return;
 
     // Chance keeps all pages from returning to a restarted node at once.
-    await pause(Math.min(LONGEST_DELAY, 250 * 2 ** this.failures++) * (0.5 + Math.random() / 2));
+    await pause(Math.min(MAX_DELAY, 250 * 2 ** this.failures++) * (0.5 + Math.random() / 2));
     this.connect();
   }
 

@@ -6,7 +6,7 @@ import type { Conversation } from "./conversation";
 import { pathOf } from "./paths";
 import type { Session } from "./session";
 
-const LONGEST_TEXT = 300;
+const MAX_TEXT_LENGTH = 300;
 
 /** The newest notification of each conversation. */
 const shown = new WeakMap<Conversation, { notification: Notification; part: Part }>();
@@ -33,7 +33,7 @@ export async function notify(session: Session, conversation: Conversation, part:
   const author = conversation.nameOf(part);
   const title = conversation.room ? t("{name} in {room}", { name: author, room: conversation.name.peek() }) : author;
   const isPlain = part.content.kind === "text" && part.content.spoiler === undefined && !part.content.file;
-  const body = isPlain ? part.content.body.slice(0, LONGEST_TEXT) : t("New message");
+  const body = isPlain ? part.content.body.slice(0, MAX_TEXT_LENGTH) : t("New message");
   try {
     // With the tag, several tabs show one notification.
     const notification = new Notification(title, { body, tag: conversation.address.jid });

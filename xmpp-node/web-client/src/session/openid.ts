@@ -25,7 +25,7 @@ const PENDING = "openid-request";
 const MUST_ASK = "openid-must-ask";
 const CHOOSER = "select_account";
 const RETURN_TO = location.origin + location.pathname;
-const LONGEST_TOKEN = 16_384;
+const MAX_TOKEN_LENGTH = 16_384;
 
 /** Makes the issuer ask who logs in next, although it still has a session in this browser. */
 export function distrustSession(): void {
@@ -125,7 +125,7 @@ async function redeem(issuer: Issuer, endpoint: string, code: string, asked: Pen
   const claims = JSON.parse(atob((id_token.split(".")[1] ?? "").replaceAll("-", "+").replaceAll("_", "/")));
   if (claims.nonce !== asked.nonce) throw failure(t("The token belongs to another login."));
 
-  const fits = access_token && access_token.length <= LONGEST_TOKEN;
+  const fits = access_token && access_token.length <= MAX_TOKEN_LENGTH;
   return issuer.messages ? message({ tokens: { id_token, access_token: fits ? access_token : null } }, asked) : id_token;
 }
 

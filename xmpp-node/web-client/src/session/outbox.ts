@@ -34,7 +34,7 @@ export interface Entry extends Pending {
   readonly keyless?: readonly string[];
 }
 
-const MOST_RECENT = 100;
+const MAX_RECENT_ENTRIES = 100;
 /** How long another tab leaves an entry to its own, in milliseconds. */
 const HANDOVER = 3000;
 
@@ -153,7 +153,7 @@ export class Outbox {
     const entries = found.map(([, entry]) => entry).sort((one, other) => one.order - other.order);
     const gone = this.entries.peek().filter(({ id }) => !entries.some((it) => it.id === id));
 
-    this.recent = [...this.recent, ...gone].slice(-MOST_RECENT);
+    this.recent = [...this.recent, ...gone].slice(-MAX_RECENT_ENTRIES);
     this.entries.value = entries;
     for (const [id, turn] of this.turns) if (!entries.some((it) => it.id === id && !it.failure)) turn.abort(new Lost());
   }

@@ -22,7 +22,7 @@ export interface Person {
 type Devices = Readonly<Record<string, people.Status>>;
 
 const RANKS: people.Availability[] = ["busy", "online", "away"];
-const MOST_FOUND = 50;
+const MAX_FOUND = 50;
 
 export class People {
   readonly contacts = signal<ReadonlyMap<string, people.Contact>>(new Map());
@@ -124,7 +124,7 @@ export class People {
     const all = [...this.contacts.value.values()].map(({ jid, name }) => ({ jid, name: name ?? jid }));
     // Colleagues share the domain, so it counts only in an address.
     const found = all.filter(({ jid, name }) => matches(`${name === jid ? "" : name} ${text.includes("@") ? jid : localOf(jid)}`, text));
-    return found.sort((one, other) => one.name.localeCompare(other.name)).slice(0, MOST_FOUND);
+    return found.sort((one, other) => one.name.localeCompare(other.name)).slice(0, MAX_FOUND);
   }
 
   /** Asks the domain's user search, if it has one. */

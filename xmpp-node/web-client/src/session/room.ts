@@ -19,7 +19,7 @@ export type Presence =
 export const LASTING = { "muc#roomconfig_persistentroom": true, "muc#roomconfig_enablearchiving": true };
 
 const HISTORY_WITHOUT_ARCHIVE = 50;
-const MOST_NICKS = 5;
+const MAX_NICKS = 5;
 const RETRY = 15_000;
 
 export class Room {
@@ -194,7 +194,7 @@ export class Room {
       if (seat) return inbox.run(() => seat);
 
       const refusal = refusalIn(answer);
-      if (refusal.condition !== "conflict" || attempt === MOST_NICKS) throw refusal;
+      if (refusal.condition !== "conflict" || attempt === MAX_NICKS) throw refusal;
     }
   }
 

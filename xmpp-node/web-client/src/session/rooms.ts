@@ -14,7 +14,7 @@ import { Problem } from "./problems";
 import { LASTING, Room } from "./room";
 import type { Session } from "./session";
 
-const MOST_PAGES = 20;
+const MAX_PAGES = 20;
 
 export class Rooms {
   readonly all = signal<ReadonlyMap<string, Room>>(new Map());
@@ -120,7 +120,7 @@ export class Rooms {
     const service = await this.service();
     const rooms: Item[] = [];
     let after: string | undefined;
-    for (let pages = 0; pages < MOST_PAGES; pages++) {
+    for (let pages = 0; pages < MAX_PAGES; pages++) {
       const page = await this.session.link.ask(listItems(service, undefined, after));
       rooms.push(...page.items);
       after = page.last;

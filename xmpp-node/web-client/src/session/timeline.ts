@@ -16,9 +16,9 @@ import { batched, pause, Queue } from "./waiting";
 
 const PAGE = 50;
 /** How many pages back the original of a reply is sought. */
-const MOST_SOUGHT = 200;
+const MAX_SEARCHED_PAGES = 200;
 /** With more live parts than this, the next query takes their place. */
-const MOST_LIVE = 200;
+const MAX_LIVE_PARTS = 200;
 /** The store erases in the background. In milliseconds. */
 const ERASURE_DELAYS = [0, 2000, 10_000];
 /** By how much the page's estimate of a row's time may be wrong, in milliseconds. */
@@ -112,7 +112,7 @@ export class Timeline {
     if (this.chat.kind === "room") return id;
 
     let before = this.history.peek().rows[0]?.archiveId;
-    for (let pages = 0; before && pages < MOST_SOUGHT; pages++) {
+    for (let pages = 0; before && pages < MAX_SEARCHED_PAGES; pages++) {
       const { rows } = await archive.query({ chat: this.chat, max: PAGE, before });
       const found = rows.map((it) => readRow(it, this.chat, context)).findLast((it) => it.id === id || it.originId === id);
       if (found) return found.archiveId;
@@ -127,8 +127,8 @@ export class Timeline {
       await this.keep(part);
     } else {
       const history = withLive(this.history.peek(), part);
-      this.history.value = this.isOpen ? history : { ...history, live: history.live.slice(-MOST_LIVE) };
-      if (history.live.length > MOST_LIVE) this.catchUpSoon();
+      this.history.value = this.isOpen ? history : { ...history, live: history.live.slice(-MAX_LIVE_PARTS) };
+      if (history.live.length > MAX_LIVE_PARTS) this.catchUpSoon();
     }
 
     const isRemoval = part.content.kind === "retraction" || part.content.kind === "moderation";

@@ -14,7 +14,7 @@ import { DevicesDialog } from "./devices";
 import { affiliationInWords, BansDialog, InviteDialog, type Member, MemberDialog, SettingsDialog } from "./dialogs/room";
 import { useSession } from "./hooks";
 
-const MOST_MEMBERS = 500;
+const MAX_MEMBERS = 500;
 /** A list of this length fits the panel, and needs no filter. */
 const FEW_MEMBERS = 8;
 
@@ -201,7 +201,7 @@ function Members({ room }: { room: Room }) {
   const found = all.filter(({ jid, nick }) =>
     matches([nick, jid && localOf(jid), people.contacts.value.get(jid ?? "")?.name].join(" "), query),
   );
-  const members = found.slice(0, MOST_MEMBERS).map((it) => ({ ...it, name: it.jid ? people.nameOf(it.jid) : (it.nick ?? "") }));
+  const members = found.slice(0, MAX_MEMBERS).map((it) => ({ ...it, name: it.jid ? people.nameOf(it.jid) : (it.nick ?? "") }));
 
   return (
     <>

@@ -3,7 +3,7 @@
 import { Fragment } from "preact";
 import { useEffect } from "preact/hooks";
 import { dayOf, formatDay, t } from "../locales";
-import { MOST_ROWS } from "../model/history";
+import { MAX_ROWS } from "../model/history";
 import type { Message } from "../model/messages";
 import type { Conversation } from "../session/conversation";
 import { shareFocus } from "../session/notifications";
@@ -108,7 +108,7 @@ function useFirstUnread(conversation: Conversation): string | undefined {
   const end = last ? others.findIndex((it) => it.versions.some((part) => part.archiveId === last)) + 1 : 0;
   const { hasOlder, rows } = timeline.history.value;
 
-  const needsOlder = end > 0 && end < count && hasOlder && rows.length < MOST_ROWS / 2 && timeline.isLoaded.value;
+  const needsOlder = end > 0 && end < count && hasOlder && rows.length < MAX_ROWS / 2 && timeline.isLoaded.value;
   useEffect(() => {
     if (needsOlder && rows.length > 0) inBackground(timeline.older());
   }, [needsOlder, rows.length, timeline]);

@@ -22,7 +22,7 @@ interface Props {
   message: Message;
 }
 
-const LONGEST_EXCERPT = 200;
+const MAX_EXCERPT_LENGTH = 200;
 
 interface Placement {
   continues: boolean;
@@ -85,7 +85,7 @@ export function MessageView(props: Props & Placement & { editor: Editor }) {
 export function excerptOf({ text, removal }: Message): string {
   if (!text) return removal ? t("This message was deleted.") : t("Encrypted");
   if (text.spoiler !== undefined) return text.spoiler || t("Hidden text");
-  return sharedAt(text.body)?.name ?? text.body.slice(0, LONGEST_EXCERPT);
+  return sharedAt(text.body)?.name ?? text.body.slice(0, MAX_EXCERPT_LENGTH);
 }
 
 function Body({ conversation, message: { text, removal, original } }: Props) {

@@ -16,7 +16,7 @@ import { place, useSession } from "./hooks";
 import { Icon, IconButton } from "./icon";
 
 /** The server counts no further. */
-const MOST_COUNTED = 99;
+const MAX_COUNTED = 99;
 
 export function Sidebar() {
   const session = useSession();
@@ -87,7 +87,7 @@ function Entry({ conversation }: { conversation: Conversation }) {
         {hasFailure && <span class="badge failed">{t("Not sent")}</span>}
         {isMuted && <Icon name="muted" />}
         {isMuted && <span class="unseen">{t("Muted")}</span>}
-        {badge.value > 0 && <span class="badge">{badge.value > MOST_COUNTED ? `${MOST_COUNTED}+` : badge.value}</span>}
+        {badge.value > 0 && <span class="badge">{badge.value > MAX_COUNTED ? `${MAX_COUNTED}+` : badge.value}</span>}
       </a>
     </li>
   );
