@@ -5,12 +5,14 @@ import re
 import subprocess
 import time
 from collections.abc import Callable
+from pathlib import Path
 from urllib.parse import quote
 
 import pytest
 from playwright.async_api import Page, expect
 
 from admin_api import PASSWORD, call, populate
+from forms import Visitor
 from harness import CEILING, Cluster, Harness, Node, Stream
 from test_abuse import until_answer
 from web import DESK, LOOKS, LOOPBACK_ONLY, PHONE, Visit, ask, browser, log_in, of_node, passwd, token
@@ -200,6 +202,36 @@ async def test_the_back_button_does_not_revert_the_change_of_another_administrat
 
         settings = call(node, "show_room", name="hall")["settings"]
         assert (settings["title"], settings["read_only"]) == ("Hall", True)
+
+
+async def test_the_checkbox_for_reactions_survives_a_restore_and_can_be_cleared(harness: Harness, tmp_path: Path) -> None:
+    form, checkbox = "/room/settings?name=hall", "settings.read_only_reactions"
+    key, backup = tmp_path / "key", tmp_path / "backup"
+
+    def switches() -> tuple[bool, bool]:
+        settings = call(node, "show_room", name="hall")["settings"]
+        return settings["read_only"], settings["read_only_reactions"]
+
+    async with harness.node(web=True) as node:
+        for line in ("room serve", "room add hall --read-only"):
+            node.printed(line)
+        assert switches() == (True, False)
+        Visitor.of(node).send(form, {checkbox: True})
+        assert switches() == (True, True)
+
+        node.printed("backup --recipient", node.printed("backup key", key).strip(), backup)
+        node.kill()
+        node.forget()
+        node.start()
+        node.printed("restore", backup, "--identity", key)
+        node.cluster.settled()
+        assert switches() == (True, True)
+
+        admin = Visitor.of(node)
+        page = admin.open(form)
+        assert page.visible[checkbox].is_checked
+        admin.send(page, {checkbox: False})
+        assert switches() == (True, False)
 
 
 @pytest.mark.judge("Chromium")
