@@ -126,6 +126,10 @@ const KERNEL: &[(&str, &str)] = &[
         "blocking carbons muc presence private_xml roster",
     ),
     ("router/legacy/snapshot", "muc"),
+    (
+        "router/legacy/unchecked",
+        "abuse erasure federation offline origins retraction store transfer",
+    ),
     ("router/merged", "accounts jitsi muc store upload"),
     ("router/quota", "sizing"),
     ("router/recovery", "erasure store"),
