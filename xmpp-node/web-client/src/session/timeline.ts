@@ -1,7 +1,18 @@
 // Loads the messages of one conversation, and keeps them equal to its archive.
 
 import { computed, signal } from "@preact/signals";
-import { EMPTY, type History, type Page, partsOf, withLive, withMiddle, withNewer, withNewest, withOlder } from "../model/history";
+import {
+  EMPTY,
+  type History,
+  MAX_ROWS,
+  type Page,
+  partsOf,
+  withLive,
+  withMiddle,
+  withNewer,
+  withNewest,
+  withOlder,
+} from "../model/history";
 import { messagesOf, tombstonesFor } from "../model/messages";
 import { type Address, type Part, signatureOf } from "../model/part";
 import type { Query } from "../protocol/archive";
@@ -85,7 +96,8 @@ export class Timeline {
       if (this.history.peek().hasNewer) return;
       if (!this.isLoaded.peek() && this.wanted) return this.loadAround(this.wanted);
 
-      await this.loadNewer();
+      // Beginning anew takes away what the user is reading, so it is only for a gap that would displace all rows anyway.
+      await this.loadNewer(MAX_ROWS / PAGE);
       if (this.history.peek().hasNewer) await this.loadNewest();
     });
   }
@@ -209,12 +221,16 @@ export class Timeline {
     this.history.value = withNewest(this.history.peek(), page, settled);
   }
 
-  private async loadNewer(): Promise<void> {
+  private async loadNewer(maxPages = 1): Promise<void> {
     const after = this.history.peek().rows.at(-1)?.archiveId;
     if (!after) return this.loadNewest();
 
     const settled = await this.settled();
-    const page = await this.page({ after });
+    let page = await this.page({ after });
+    for (let pages = 1; pages < maxPages && !page.isComplete; pages++) {
+      const next = await this.page({ after: page.rows.at(-1)?.archiveId });
+      page = { ...next, rows: [...page.rows, ...next.rows] };
+    }
     if (this.history.peek().rows.at(-1)?.archiveId === after) this.history.value = withNewer(this.history.peek(), page, settled);
   }
 
