@@ -5,7 +5,7 @@ use crate::renames::{log_in, remove, rename};
 use xmpp_core::local_query::Step;
 use xmpp_core::modules::archive::FoundMessage;
 use xmpp_core::modules::conversations::{self, Conversation, Listing, Markers, Position, Version};
-use xmpp_core::modules::store::{Change, Data, Query, Record, Row, RowId};
+use xmpp_core::modules::store::{Change, Data, Page, Query, Record, Row, RowId};
 use xmpp_core::modules::{abuse, pep, transfer};
 
 fn bob() -> BareJid<'static> {
@@ -30,6 +30,14 @@ impl Chat {
 
     /// All pages of Bob's list.
     fn conversations(&self, limit: usize) -> Vec<Conversation> {
+        self.conversations_with(limit, |it| self.1.query(it).expect("a page"))
+    }
+
+    fn conversations_with(
+        &self,
+        limit: usize,
+        mut answer: impl FnMut(&Query) -> Page,
+    ) -> Vec<Conversation> {
         let router = &self.harness.router;
         let mut all = Vec::new();
         let mut start: Option<Position> = None;
@@ -42,7 +50,7 @@ impl Chat {
                 &|_| true,
             );
             while let Some(query) = listing.query(router) {
-                listing.read(router, self.1.query(&query).expect("a page"));
+                listing.read(router, answer(&query));
             }
 
             let (found, next) = listing.finish();
@@ -82,6 +90,19 @@ impl Chat {
                 Step::Read(_, it) => rows = Some(Ok(self.1.query(&it).expect("a page"))),
             }
         }
+    }
+
+    /// Adds a message between Bob and a contact to his archive, which must exist.
+    fn put_row(&mut self, id: RowId, peer: String, is_own: bool, body: u64) {
+        let archive = conversations::collection(&self.harness.router, &bob().to_jid(), BOB);
+        let (from, to) = if is_own { (BOB, &*peer) } else { (&*peer, BOB) };
+        let text = format!("<message from='{from}' to='{to}'><body>{body}</body></message>");
+        let data = Data(text.into());
+
+        self.1.write(&Record {
+            number: self.1.cursor + 1,
+            change: Change::Put(archive.expect("an archive"), Row { id, peer, data }),
+        });
     }
 
     fn marking(&mut self, with: &str, id: &str) -> Command<'static> {
@@ -271,6 +292,37 @@ fn a_chat_and_its_marker_follow_a_renamed_contact() {
 }
 
 #[test]
+fn contacts_who_write_in_turn_cost_little_more_than_one_query_each() {
+    const CONTACTS: u64 = 350;
+    const MESSAGES: u64 = 10 * CONTACTS;
+
+    let mut chat = Chat::for_conversations();
+    chat.write("bob", BOB, "note");
+    chat.inbox();
+    for number in 0..MESSAGES {
+        let id = RowId {
+            time: (1 << 40) + number,
+            tag: number,
+        };
+        let peer = format!("c{}@away.test", number % CONTACTS);
+        chat.put_row(id, peer, number % 3 == 0, number);
+    }
+
+    let mut queries = 0;
+    let mut rows = 0;
+    let found = chat.conversations_with(20, |query| {
+        let page = chat.1.query(query).expect("a page");
+        queries += 1;
+        rows += page.rows.len() as u64;
+        page
+    });
+
+    assert_eq!(found.len() as u64, CONTACTS + 1);
+    assert!(queries <= CONTACTS * 6 / 5, "{queries} queries");
+    assert!(rows <= 2 * MESSAGES, "{rows} rows");
+}
+
+#[test]
 fn a_marker_survives_a_late_request_and_the_merging_of_chunks() {
     let mut chat = Chat::for_conversations();
     for text in ["a", "b", "c"] {
@@ -305,7 +357,6 @@ fn pages_of_any_size_have_each_chat_once_with_the_count_of_a_model() {
         let mut chat = Chat::for_conversations();
         chat.write("bob", BOB, "note");
         let note = chat.inbox();
-        let archive = conversations::collection(&chat.harness.router, &bob().to_jid(), BOB);
 
         let mut model = BTreeMap::new();
         let mut random = seed;
@@ -319,24 +370,11 @@ fn pages_of_any_size_have_each_chat_once_with_the_count_of_a_model() {
                 0
             };
             let is_own = contact > 0 && random >> 61 == 0;
-            let peer = format!("c{contact:02}@away.test");
-            let (from, to) = if is_own { (BOB, &*peer) } else { (&*peer, BOB) };
-            let text = format!("<message from='{from}' to='{to}'><body>{number}</body></message>");
-
             let id = RowId {
                 time: (1 << 40) + number / rows_per_time,
                 tag: number,
             };
-            let row = Row {
-                id,
-                peer,
-                data: Data(text.into()),
-            };
-            let change = Change::Put(archive.expect("an archive"), row);
-            chat.1.write(&Record {
-                number: chat.1.cursor + 1,
-                change,
-            });
+            chat.put_row(id, format!("c{contact:02}@away.test"), is_own, number);
 
             let entry = model.entry(contact).or_insert((0, 0, 0_u32, 0));
             *entry = (

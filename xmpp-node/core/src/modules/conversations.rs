@@ -7,11 +7,13 @@
 //! |---|---|
 //! | `listing` | one page: merges rooms and direct chats by the time of their last message |
 //! | `scan` | finds the direct chats in the user's archive |
+//! | `listed` | finds those that earlier pages have listed |
 //! | `reader` | the queries for one conversation |
 //! | `tally` | finds the last message and the unread ones among its rows |
 //! | `mentions` | whether a message mentions the user |
 //! | `request` | the IQ by which a client gets a page |
 
+mod listed;
 mod listing;
 mod mentions;
 mod reader;

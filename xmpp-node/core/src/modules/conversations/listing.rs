@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 
+use super::listed::Listed;
 use super::reader::Reader;
 use super::scan::Scan;
 use super::tally::Tally;
@@ -30,6 +31,8 @@ pub struct Listing {
     /// All conversations down to here have been examined.
     end: Option<Position>,
     scan: Scan,
+    /// `None` for the first page.
+    listed: Option<Listed>,
     candidates: BTreeSet<Position>,
     reader: Option<Reader>,
     examined: usize,
@@ -60,6 +63,9 @@ impl Listing {
                 archive,
                 start.as_ref().map_or(u64::MAX, Position::next_time),
             ),
+            listed: archive
+                .zip(start.clone())
+                .map(|(archive, start)| Listed::new(archive, start)),
             candidates: newest_rooms(router, user, start.as_ref(), covers),
             start,
             limit,
@@ -77,13 +83,17 @@ impl Listing {
     /// What the store must answer next; `None` when the page is complete.
     pub fn query(&mut self, router: &Router) -> Option<Query> {
         loop {
-            let reader = self.reader.take().filter(|it| !self.was_listed(&it.tally));
-            if let Some(reader) = reader {
-                if let Some(query) = reader.query().cloned() {
+            if let Some(reader) = self.reader.take() {
+                if self.was_listed(&reader.tally) {
+                    if let Some(listed) = &mut self.listed {
+                        listed.note_wasted_query();
+                    }
+                } else if let Some(query) = reader.query().cloned() {
                     self.reader = Some(reader);
                     return Some(query);
+                } else {
+                    self.found.extend(reader.tally.finish(reader.collection));
                 }
-                self.found.extend(reader.tally.finish(reader.collection));
             }
 
             if self.found.len() >= self.limit
@@ -91,6 +101,9 @@ impl Listing {
                 || self.rows >= MAX_ROWS
             {
                 return None;
+            }
+            if let Some(query) = self.listed.as_ref().and_then(Listed::query) {
+                return Some(query.clone());
             }
             if self.scans_on() {
                 return self.scan.query.clone();
@@ -118,6 +131,15 @@ impl Listing {
             return reader.read(router, page);
         }
 
+        if let Some(listed) = self.listed.as_mut().filter(|it| it.query().is_some()) {
+            let chats = listed.read(router, &page);
+            self.candidates.retain(|it| !chats.contains(&it.with));
+            for with in chats {
+                self.scan.skip(with);
+            }
+            return;
+        }
+
         let mut found = self.scan.read(router, &self.user, &self.markers, &page);
         found.retain(|it| self.start.as_ref().is_none_or(|start| it < start));
         self.candidates.extend(found);
@@ -137,6 +159,7 @@ impl Listing {
             start: None,
             end: None,
             scan: Scan::default(),
+            listed: None,
             candidates: BTreeSet::new(),
             reader: None,
             examined: 0,
@@ -193,7 +216,7 @@ impl Position {
         self.time.saturating_sub(self.with.is_empty().into())
     }
 
-    fn exceeds(&self, time: u64, with: &str) -> bool {
+    pub(super) fn exceeds(&self, time: u64, with: &str) -> bool {
         (time, with) < (self.time, self.with.as_str())
     }
 }

@@ -16,7 +16,7 @@ pub(super) struct Scan {
     pub(super) rows: usize,
     /// The time of the newest row that may still come.
     pub(super) time: u64,
-    /// `None` for those that a reader has taken over.
+    /// `None` for those that a reader has taken over, or that are skipped.
     tallies: BTreeMap<String, Option<Tally>>,
 }
 
@@ -74,6 +74,11 @@ impl Scan {
             }
         }
         found
+    }
+
+    /// Ignores the further rows of a chat.
+    pub(super) fn skip(&mut self, with: String) {
+        self.tallies.insert(with, None);
     }
 
     /// Whether the unsettled ones of these chats have so many of the rows that scanning on is
