@@ -13,7 +13,7 @@ import foreign
 from harness import eventually
 from test_invitations import Site
 from test_web_omemo import has_empty_message
-from web_apps import App, bodies
+from web_apps import App, bodies, say
 from web_chat import ANN, BOB, DELETED, GENERAL, NAMES, PASSWORD, TIMEOUT, Colleague, colleagues, team
 from web_network import Network
 from web_transcript import archive
@@ -161,6 +161,14 @@ async def lock_closes_later(site: Site, ann: Colleague) -> None:
     await expect(ann.failed("a secret")).to_contain_text("No trusted keys")
 
 
+async def lock_follows_rename(ann: Colleague) -> None:
+    """The chat with Bob's new address already has a message, which is not encrypted."""
+    await ann.conversations.locator("a[href*='robert']").click()
+    await ann.sees("Call me Robert")
+    await expect(ann.log.get_by_role("link", name=f"Earlier messages with {BOB}")).to_be_visible()
+    await expect(ann.lock).to_be_checked()
+
+
 @pytest.mark.parametrize("team", ["omemo"], indirect=True)
 async def test_two_people_who_begin_to_encrypt_at_the_same_time_can_read_each_other(team: Site) -> None:
     async with colleagues(team) as colleague:
@@ -192,6 +200,13 @@ async def test_two_people_who_begin_to_encrypt_at_the_same_time_can_read_each_ot
         await expect(ann.lock).not_to_be_checked()
         App(team, "cyd").post("", "<encrypted xmlns='eu.siacs.conversations.axolotl'><payload>AA==</payload></encrypted>")
         await expect(ann.lock).to_be_checked()
+
+        await bob.close()
+        team.do(1, "user", "rename", "bob", "robert", "--yes")
+        say(team, "robert", ANN, "Call me Robert")
+        await lock_follows_rename(ann)
+        # Only the archive tells another browser that the chat was encrypted.
+        await lock_follows_rename(await colleague("ann"))
 
 
 @pytest.fixture

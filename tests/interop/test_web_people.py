@@ -99,7 +99,6 @@ async def renamed_colleague(site: Site, ann: Colleague) -> None:
     earlier = ann.log.get_by_role("link", name=f"Earlier messages with cyd@{DOMAIN}")
     await expect(earlier).to_be_visible()
 
-    # Now the server's list no longer reveals the former address.
     await ann.says("Hello Cydney")
     await ann.page.reload()
     await earlier.click()

@@ -292,6 +292,28 @@ fn a_chat_and_its_marker_follow_a_renamed_contact() {
 }
 
 #[test]
+fn a_client_learns_only_the_former_addresses_that_its_archive_has() {
+    let mut chat = Chat::for_conversations();
+    chat.write("cat", BOB, "from an earlier holder of the name");
+    remove(&mut chat, "cat");
+    remove(&mut chat, "dan");
+
+    chat.write("ann", BOB, "first");
+    for (old, new) in [("ann", "cat"), ("cat", "dan")] {
+        rename(&mut chat, old, new);
+    }
+    log_in(&mut chat, "dan");
+    chat.write("dan", BOB, "second");
+    rename(&mut chat, "dan", "eve");
+    chat.0.harness.serve_store(&mut chat.1);
+
+    let listed = chat.listed_for(BOB).expect("a list");
+    let former = format!("former='dan@{DOMAIN} {ANN}'");
+    assert!(listed.contains(&former), "{listed}");
+    assert_eq!(listed.matches("former=").count(), 1, "{listed}");
+}
+
+#[test]
 fn contacts_who_write_in_turn_cost_little_more_than_one_query_each() {
     const CONTACTS: u64 = 350;
     const MESSAGES: u64 = 10 * CONTACTS;

@@ -12,7 +12,9 @@
 //! | `tally` | finds the last message and the unread ones among its rows |
 //! | `mentions` | whether a message mentions the user |
 //! | `request` | the IQ by which a client gets a page |
+//! | `former` | the former addresses of renamed contacts, for that page |
 
+mod former;
 mod listed;
 mod listing;
 mod mentions;

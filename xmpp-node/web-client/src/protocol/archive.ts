@@ -65,6 +65,8 @@ export interface Listed {
   readonly mentions: number;
   /** The archive's id of the newest message. */
   readonly last?: string;
+  /** The addresses under which the archive has a renamed person, the latest first. */
+  readonly former: readonly string[];
 }
 
 /** Newest first. */
@@ -76,6 +78,7 @@ export function listConversations(before?: string): Request<{ listed: Listed[]; 
       unread: Number(attrs.unread ?? 0),
       mentions: Number(attrs.mentions ?? 0),
       last: attrs.last,
+      former: attrs.former?.split(" ") ?? [],
     })),
   }));
 }

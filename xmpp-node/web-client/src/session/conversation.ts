@@ -6,7 +6,7 @@ import { type Message, newestRow } from "../model/messages";
 import type { Action, Address, Part } from "../model/part";
 import { mentions } from "../model/words";
 import type { Listed } from "../protocol/archive";
-import { chatOf, readRow, type Said } from "../protocol/incoming";
+import { readRow, type Said } from "../protocol/incoming";
 import { bareOf, localOf, resourceOf } from "../protocol/jid";
 import { NS } from "../protocol/ns";
 import { chatState, displayedMarker, receipt } from "../protocol/outgoing";
@@ -24,6 +24,8 @@ const TYPING = 12_000;
 const TYPING_REPEAT = 8000;
 /** After this time without a key stroke, the user has stopped typing. */
 const TYPING_PAUSE = 5000;
+/** Receipts, markers and reactions can follow the newest message. */
+const RECENT_ROWS = 20;
 
 export class Conversation {
   readonly timeline: Timeline;
@@ -104,21 +106,25 @@ export class Conversation {
     return jid ? { kind: "direct", jid } : undefined;
   }
 
-  /** The server lists a renamed person by the present address. Only the last message in that list reveals the former one. */
-  async followRename(): Promise<void> {
-    const { archive, context, conversations, notes } = this.session;
-    const { rows, live, hasOlder, hasNewer } = this.timeline.history.value;
-    const id = this.last.value;
-    const isComplete = this.timeline.isLoaded.value && !hasOlder && !hasNewer;
-    if (this.room || !id || !isComplete || [...rows, ...live].some((it) => it.archiveId === id)) return;
+  /** Links to the chats with a renamed person's former addresses, the latest first, and takes over their lock. */
+  async followRename([jid, ...earlier]: readonly string[]): Promise<void> {
+    const { conversations, notes } = this.session;
+    if (!jid || notes.peek("former", this.address.jid) === jid) return;
 
-    const [row] = (await archive.query({ id, max: 1 })).rows;
-    const former = row && chatOf(row.stanza, context);
-    if (!former || former.jid === this.address.jid) return;
-
-    notes.set("former", this.address.jid, former.jid);
+    const former = conversations.get({ kind: "direct", jid });
+    await former.followRename(earlier);
+    const wasEncrypted = notes.peek("encrypts", jid) ?? (await former.endsEncrypted());
     const hasChosen = notes.peek("encrypts", this.address.jid) !== undefined;
-    if (!hasChosen && conversations.get(former).encrypts) this.encrypts = true;
+    if (wasEncrypted && this.canEncrypt && !hasChosen) this.encrypts = true;
+    notes.set("former", this.address.jid, jid);
+  }
+
+  /** Whether the newest message in the archive is encrypted. The user may have written it on another device. */
+  private async endsEncrypted(): Promise<boolean> {
+    const { archive, context } = this.session;
+    const { rows } = await archive.query({ chat: this.address, max: RECENT_ROWS, before: "" });
+    const kinds = rows.map((it) => readRow(it, this.address, context).content.kind);
+    return kinds.findLast((it) => it === "text" || it === "unreadable") === "unreadable";
   }
 
   get isListed(): boolean {
@@ -259,7 +265,7 @@ export class Conversation {
   }
 
   /** Takes the server's counts. */
-  takeCounts({ unread, mentions, last }: Omit<Listed, "chat">): void {
+  takeCounts({ unread, mentions, last }: Omit<Listed, "chat" | "former">): void {
     // The server may not have the marker for what has just arrived under the user's eyes.
     const isRead = last !== undefined && (last === this.marked || (this.isWatched && last === this.last.peek()));
     // The server does not count a call to everybody as a mention.

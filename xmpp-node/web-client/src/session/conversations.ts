@@ -24,6 +24,8 @@ const RETRY = 15_000;
 export class Conversations {
   private readonly all = signal<ReadonlyMap<string, Conversation>>(new Map());
   private readonly lists = new Queue();
+  /** The chats that one of the server's lists has had. */
+  private readonly known = new Set<Conversation>();
 
   /** Newest first. */
   readonly listed = computed(() => {
@@ -86,20 +88,30 @@ export class Conversations {
   }
 
   refresh(): Promise<void> {
-    return this.lists.run(async () => {
-      const changes = new Map([...this.all.peek().values()].map((it) => [it, it.changes]));
-      const listed = await this.list();
+    return this.lists.run(() => this.takeList());
+  }
 
-      for (const [position, counts] of listed.entries()) {
-        const conversation = this.get(counts.chat);
-        const isOutdated = conversation.changes !== (changes.get(conversation) ?? 0);
-        if (isOutdated && !conversation.isWatched) this.refreshSoon();
-        if (isOutdated) continue;
+  /** A chat that seems new can be with a person who has just been renamed. Only the server's list reveals that. */
+  checkIfNew(conversation: Conversation): Promise<void> {
+    return this.lists.run(() => (conversation.room || this.known.has(conversation) ? undefined : this.takeList()));
+  }
 
-        conversation.recency.value = -position;
-        conversation.takeCounts(counts);
-      }
-    });
+  private async takeList(): Promise<void> {
+    const changes = new Map([...this.all.peek().values()].map((it) => [it, it.changes]));
+    const listed = await this.list();
+
+    for (const [position, counts] of listed.entries()) {
+      const conversation = this.get(counts.chat);
+      this.known.add(conversation);
+      inBackground(conversation.followRename(counts.former));
+
+      const isOutdated = conversation.changes !== (changes.get(conversation) ?? 0);
+      if (isOutdated && !conversation.isWatched) this.refreshSoon();
+      if (isOutdated) continue;
+
+      conversation.recency.value = -position;
+      conversation.takeCounts(counts);
+    }
   }
 
   private async list(): Promise<Listed[]> {

@@ -33,7 +33,9 @@ export function Chat({ place: { chat, row } }: { place: Place }) {
   useEffect(() => () => conversation.leave(), [conversation]);
   useSignalEffect(() => conversation.followEncryption());
   useSignalEffect(() => conversation.followArrivals());
-  useSignalEffect(() => inBackground(conversation.followRename()));
+  useSignalEffect(() => {
+    if (session.isReady.value) inBackground(session.conversations.checkIfNew(conversation));
+  });
   useSignalEffect(() => room?.reserveNick());
 
   function onDrop(event: DragEvent) {

@@ -4,6 +4,7 @@
 //! Bounds: a page has [`MAX_CONVERSATIONS`] conversations, and omits addresses of more than
 //! [`MAX_ADDRESS_BYTES`].
 
+use super::former::FormerAddresses;
 use super::{Conversation, Listing, Markers, Position};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -16,7 +17,8 @@ use crate::router::Router;
 use crate::stanza::Stanza;
 use crate::xml::{Element, Xml, element};
 
-/// A request in progress. It first reads the user's markers, and then runs a [`Listing`].
+/// A request in progress. It reads the user's markers, runs a [`Listing`], and then looks for
+/// former addresses.
 pub(super) struct Request {
     user: Jid,
     start: Result<Option<Position>, ()>,
@@ -25,7 +27,22 @@ pub(super) struct Request {
     /// The stored markers that were read so far, and their version.
     chunks: Vec<Row>,
     version: Option<u64>,
-    listing: Option<Listing>,
+    stage: Stage,
+}
+
+#[derive(Default)]
+enum Stage {
+    #[default]
+    Markers,
+    Listing(Box<Listing>),
+    FormerAddresses(Reply),
+}
+
+/// A page that only lacks some former addresses.
+struct Reply {
+    conversations: Vec<Conversation>,
+    next: Option<Position>,
+    former: FormerAddresses,
 }
 
 impl Request {
@@ -49,7 +66,7 @@ impl Request {
             cursor: store::journal(router).last(),
             chunks: Vec::new(),
             version: None,
-            listing: None,
+            stage: Stage::Markers,
         })
     }
 
@@ -85,8 +102,42 @@ impl Request {
             (start, MAX_CONVERSATIONS),
             &|_| true,
         );
-        self.listing = Some(listing);
+        self.stage = Stage::Listing(listing.into());
         Step::Continue
+    }
+
+    fn list(&mut self, router: &Router, mut listing: Box<Listing>, page: Option<Page>) -> Step {
+        if let Some(page) = page {
+            listing.read(router, page);
+        }
+        if let Some(query) = listing.query(router) {
+            self.stage = Stage::Listing(listing);
+            return Step::Read(self.cursor, Box::new(query));
+        }
+
+        let (mut conversations, next) = listing.finish();
+        conversations.retain(|it| it.with.len() <= MAX_ADDRESS_BYTES);
+        let reply = Reply {
+            former: FormerAddresses::new(router, &self.user, &conversations),
+            conversations,
+            next,
+        };
+        self.complete(router, reply, None)
+    }
+
+    fn complete(&mut self, router: &Router, mut reply: Reply, page: Option<Page>) -> Step {
+        if let Some(page) = page {
+            reply.former.read(router, &page);
+        }
+        if let Some(query) = reply.former.query().cloned() {
+            self.stage = Stage::FormerAddresses(reply);
+            return Step::Read(self.cursor, Box::new(query));
+        }
+
+        let items = reply.conversations.iter();
+        let items = items.map(|it| item(it, reply.former.of(&it.with)));
+        let list = with_status(LISTED).attr_if("next", reply.next.as_ref());
+        Step::Done(list.children(items))
     }
 }
 
@@ -97,22 +148,11 @@ impl LocalQuery for Request {
         }
 
         let page = rows.map(Result::unwrap_or_default);
-        let Some(mut listing) = self.listing.take() else {
-            return self.read_markers(router, page);
-        };
-
-        if let Some(page) = page {
-            listing.read(router, page);
+        match std::mem::take(&mut self.stage) {
+            Stage::Markers => self.read_markers(router, page),
+            Stage::Listing(listing) => self.list(router, listing, page),
+            Stage::FormerAddresses(reply) => self.complete(router, reply, page),
         }
-        if let Some(query) = listing.query(router) {
-            self.listing = Some(listing);
-            return Step::Read(self.cursor, Box::new(query));
-        }
-
-        let (found, next) = listing.finish();
-        let listed = found.iter().filter(|it| it.with.len() <= MAX_ADDRESS_BYTES);
-        let list = with_status(LISTED).attr_if("next", next);
-        Step::Done(list.children(listed.map(item)))
     }
 }
 
@@ -147,12 +187,14 @@ fn with_status(status: &str) -> Element<'static> {
     element(NAME).ns(ns::CONVERSATIONS).attr("status", status)
 }
 
-fn item(found: &Conversation) -> Xml {
+fn item(found: &Conversation, former: &[String]) -> Xml {
+    let former = Some(former.join(" ")).filter(|it| (1..=MAX_ADDRESS_BYTES).contains(&it.len()));
     element(if found.is_room { "room" } else { "chat" })
         .attr("jid", &found.with)
         .attr("unread", found.unread)
         .attr_if("mentions", found.is_room.then_some(found.mentions))
         .attr("last", &found.last.stored.id)
+        .attr_if("former", former)
         .empty()
 }
 
