@@ -1,5 +1,6 @@
 //! Groups, their rooms, and bookmarks. The tests of each subject are in the files of this folder.
 
+mod cost;
 mod everyone;
 mod lists;
 mod members;

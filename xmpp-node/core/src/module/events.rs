@@ -123,8 +123,14 @@ pub(crate) enum Event<'a> {
     Affiliating(BareJid<'a>, &'a str, muc::Affiliation),
     /// The service of this room is about to get other owners or senders.
     ServiceListsChanging(BareJid<'a>),
-    /// An administrator has changed a room. These users are new members who must learn of it.
-    RoomAdministered(BareJid<'a>, &'a [Jid]),
+    /// An administrator has changed a room.
+    RoomAdministered {
+        room: BareJid<'a>,
+        /// The new members who must learn of it.
+        newcomers: &'a [Jid],
+        /// Whether [`muc::Room::bookmark`] may have changed.
+        sets_bookmark: bool,
+    },
     /// A moderator has removed the message with this id in a room. If archived, it was in this row.
     Moderated(BareJid<'a>, &'a str, Option<&'a Row>),
     /// A message to this user or in this room was removed, or a recipient may no longer read it.

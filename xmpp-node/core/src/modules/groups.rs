@@ -147,19 +147,29 @@ impl Module for Groups {
                 }
             }
             Event::Affiliated(room, address) => follow_affiliation(cx, room, address),
-            Event::RoomAdministered(room, newcomers) => {
+            Event::RoomAdministered {
+                room,
+                newcomers,
+                sets_bookmark,
+            } => {
                 if muc::find_room(cx, room).is_some_and(|it| it.bookmark().is_none()) {
                     for user in newcomers.iter().filter_map(Jid::entity) {
                         seats::add_personal(cx, room, user);
                     }
                 }
-                if note_room(cx, room) {
+                if sets_bookmark || cx.level() < Level::CONCERNED_SEATS {
+                    note_room(cx, room);
+                }
+                if is_concerned(cx, room) {
                     advance(cx);
                 }
             }
-            Event::Room(room, RoomEvent::Configured { .. }) | Event::ServiceListsChanging(room) => {
+            Event::Room(room, RoomEvent::Configured { is_changed, .. })
+                if is_changed || cx.level() < Level::CONCERNED_SEATS =>
+            {
                 note_room(cx, room);
             }
+            Event::ServiceListsChanging(room) => note_room(cx, room),
             // The next room of this name may be anybody's, and must not get the groups.
             Event::Room(room, RoomEvent::Ended) if is_concerned(cx, room) => {
                 cx.change_state(THIS, |it| it.unlink(room));
@@ -255,13 +265,11 @@ fn is_concerned(router: &Router, room: BareJid<'_>) -> bool {
         || muc::find_room(router, room).is_some_and(|it| it.bookmark() == Some(true))
 }
 
-/// Adds a room to the backlog if it [is concerned](is_concerned), and returns whether it is.
-fn note_room(cx: &mut Effects<'_>, room: BareJid<'_>) -> bool {
-    let is_noted = is_concerned(cx, room);
-    if is_noted {
+/// Adds a room to the backlog if it [is concerned](is_concerned).
+fn note_room(cx: &mut Effects<'_>, room: BareJid<'_>) {
+    if is_concerned(cx, room) {
         cx.change_state(THIS, |it| it.backlog.rooms.insert(room.to_string(), ()));
     }
-    is_noted
 }
 
 fn note_seat(cx: &mut Effects<'_>, room: BareJid<'_>, user: &str) {

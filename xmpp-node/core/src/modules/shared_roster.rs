@@ -10,7 +10,7 @@
 mod sources;
 mod state;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -266,26 +266,19 @@ fn replace(
     let old = membership(cx, user.as_str()).cloned().unwrap_or_default();
     let old = old.with(replace_automatic(cx, user, automatic).as_ref());
 
+    let both = old.groups.iter().chain(&new.groups);
+    let joined_or_left = both
+        .clone()
+        .filter(|it| old.groups.contains(it) != new.groups.contains(it));
+    let joined_or_left = Vec::from_iter(joined_or_left.cloned());
+    let concerned = both.filter(|it| old.name != new.name || joined_or_left.contains(it));
+
     let mut changed: BTreeMap<String, bool> = BTreeMap::new();
-    let is_online = |it: &str| {
-        BareJid::of(it)
-            .and_then(|it| cx.account(it))
-            .is_some_and(|it| !it.sessions.is_empty())
-    };
-    let is_user_online = is_online(user.as_str());
-    let colleagues = [&old, &new]
-        .map(|it| members(cx, user, &it.groups))
-        .concat();
-    for jid in colleagues {
-        if !is_user_online && !is_online(jid) {
-            continue;
-        }
+    for jid in witnesses(cx, user, &concerned.collect()) {
         let is_in =
             |name: &&String| group(cx, user, name).is_some_and(|it| it.members.get(jid).is_some());
         let [before, after] = [&old, &new].map(|it| Vec::from_iter(it.groups.iter().filter(is_in)));
-        if old.name != new.name || before != after {
-            changed.insert(jid.to_owned(), before.is_empty() != after.is_empty());
-        }
+        changed.insert(jid.to_owned(), before.is_empty() != after.is_empty());
     }
 
     regroup(cx, user, &old, &new);
@@ -302,13 +295,34 @@ fn replace(
             cx.emit(Event::Regrouped(user, colleague, is_new_or_gone));
         }
     }
-    let both = old.groups.iter().chain(&new.groups);
-    let joined_or_left = both.filter(|it| old.groups.contains(it) != new.groups.contains(it));
-    cx.emit(Event::GroupsChanged(
-        user,
-        &Vec::from_iter(joined_or_left.cloned()),
-    ));
+    cx.emit(Event::GroupsChanged(user, &joined_or_left));
     told
+}
+
+/// The other members of these groups who are online, or all of them if the user is. They come in
+/// any order, and may repeat.
+fn witnesses<'a>(router: &'a Router, user: BareJid<'_>, of: &BTreeSet<&String>) -> Vec<&'a str> {
+    let is_online = |jid: &str| {
+        let account = BareJid::of(jid).and_then(|it| router.account(it));
+        account.is_some_and(|it| !it.sessions.is_empty())
+    };
+    let all = || members(router, user, of.iter().copied());
+    if is_online(user.as_str()) {
+        return all();
+    }
+
+    // The shorter list is searched in the longer one.
+    let groups = Vec::from_iter(of.iter().filter_map(|it| group(router, user, it)));
+    let size: usize = groups.iter().map(|it| it.members.len()).sum();
+    let mut found = if router.sessions().len() < size {
+        let is_member = |jid: &&str| groups.iter().any(|it| it.members.contains_key(*jid));
+        let addresses = router.sessions().map(|(_, it)| it.name.bare_str());
+        addresses.filter(is_member).collect()
+    } else {
+        all()
+    };
+    found.retain(|it| is_online(it));
+    found
 }
 
 /// Replaces the automatic group of a user. Returns the former one, and leaves the lists of members

@@ -215,8 +215,15 @@ pub(in crate::modules) fn put(cx: &mut Effects<'_>, change: &Change) -> Result<(
         })?;
     }
 
-    if let Some(has_everyone) = change.everyone {
-        everyone::set(cx, domain, name, has_everyone)?;
+    let had_everyone = everyone(cx, domain) == Some(name.as_str());
+    let has_everyone = change.everyone.unwrap_or(had_everyone);
+    everyone::set(cx, domain, name, has_everyone)?;
+
+    // Users without a place among the contacts get or lose the rooms only through the backlog.
+    if has_everyone != had_everyone || cx.level() < Level::CONCERNED_SEATS {
+        for room in &rooms {
+            cx.change_state(THIS, |it| it.backlog.rooms.insert(room.to_string(), ()));
+        }
     }
     cx.change_state(THIS, |it| it.define(domain, name, Some(rooms)));
     Ok(())

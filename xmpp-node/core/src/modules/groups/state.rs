@@ -71,21 +71,20 @@ impl State {
         }
     }
 
-    /// Replaces the rooms of a group, or with `None` removes its settings.
+    /// Replaces the rooms of a group, or with `None` removes its settings. The rooms that it gains
+    /// or loses enter the backlog.
     pub(super) fn define(&mut self, domain: &str, name: &str, rooms: Option<BTreeSet<Jid>>) {
         let group = key(domain, name);
-        for room in self
-            .defined
-            .remove(domain, name)
-            .into_iter()
-            .flat_map(|it| it.0)
-        {
+        let old = self.defined.remove(domain, name);
+        let old = old.map(|it| it.0).unwrap_or_default();
+        let is_kept = |room: &Jid| rooms.as_ref().is_some_and(|it| it.contains(room));
+        for room in old.iter().filter(|it| !is_kept(it)) {
             self.links.remove(room.as_str(), &group);
             self.backlog.rooms.insert(room.to_string(), ());
         }
 
         let Some(rooms) = rooms else { return };
-        for room in &rooms {
+        for room in rooms.difference(&old) {
             self.links.insert(room.as_str(), &group, ());
             self.backlog.rooms.insert(room.to_string(), ());
         }

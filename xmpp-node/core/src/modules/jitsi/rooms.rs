@@ -281,7 +281,7 @@ pub(super) fn follow(cx: &mut Effects<'_>, site: &Site, room: BareJid<'_>, event
     let is_lobby = conference(cx, room).is_none();
     match event {
         RoomEvent::Ended => return ended(cx, site, room, main),
-        RoomEvent::Configured { actor } if room == main => {
+        RoomEvent::Configured { actor, .. } if room == main => {
             return lobby::configured(cx, site, room, actor);
         }
         RoomEvent::Changed(nick) if !is_lobby => {

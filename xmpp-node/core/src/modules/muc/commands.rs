@@ -362,8 +362,7 @@ pub(super) fn put_room(
         (Some(_), None) => return Err(ConfigureError::Exists),
         (Some(room), Some(expected)) if room.settings == *expected => Room {
             settings: expected.clone(),
-            affiliations: room.affiliations.clone(),
-            ..Room::default()
+            ..room.excerpt(change.affiliations.iter().map(|(address, _)| address))
         },
         (Some(_), Some(_)) => return Err(ConfigureError::Changed),
     };
@@ -374,11 +373,8 @@ pub(super) fn put_room(
     }
     let grows = after.bytes() > before;
     // An address can move to a full list without making the room larger.
-    let too_many = match cx.level() >= Level::COMMON_ROOMS {
-        true => cx.exceeds_affiliations(named, &change.affiliations),
-        false => grows && after.has_too_many_affiliations(cx.level()),
-    };
-    if too_many {
+    let may_overfill = grows || cx.level() >= Level::COMMON_ROOMS;
+    if may_overfill && cx.exceeds_affiliations(named, &change.affiliations) {
         return Err(ConfigureError::Full);
     }
 

@@ -77,7 +77,11 @@ pub(crate) enum RoomEvent<'a> {
     },
     /// The room has new settings, by the occupant of this nick or by nobody's. If it has become
     /// members-only, strangers are removed next.
-    Configured { actor: &'a str },
+    Configured {
+        actor: &'a str,
+        /// False if it has got the settings that it had.
+        is_changed: bool,
+    },
     /// The room does not exist any more. Its last occupants cause no [`Self::Left`].
     Ended,
 }

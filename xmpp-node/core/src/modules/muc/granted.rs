@@ -157,6 +157,8 @@ pub(super) fn welcome(
         return;
     }
 
+    let present = find_room(cx, name).and_then(Room::bookmark);
+    let sets_bookmark = bookmark.is_some() && bookmark != present;
     let tells = change_room(cx, name, |room| {
         if let Some(stored) = room.extras.bookmark.get_mut(level) {
             *stored = bookmark.or(*stored);
@@ -175,7 +177,11 @@ pub(super) fn welcome(
     for other in others {
         invite(cx, name, &other);
     }
-    cx.emit(Event::RoomAdministered(name, &local));
+    cx.emit(Event::RoomAdministered {
+        room: name,
+        newcomers: &local,
+        sets_bookmark,
+    });
 }
 
 /// Invites a member whose bookmarks are elsewhere (XEP-0045, 7.8.2, and XEP-0249).

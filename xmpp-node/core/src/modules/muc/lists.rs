@@ -20,6 +20,14 @@ pub(super) struct Size {
 }
 
 impl Size {
+    /// The size after one part of the list has been replaced with another.
+    const fn replacing(self, old: Self, new: Self) -> Self {
+        Self {
+            entries: (self.entries + new.entries).saturating_sub(old.entries),
+            bytes: (self.bytes + new.bytes).saturating_sub(old.bytes),
+        }
+    }
+
     fn is_exceeded(self) -> bool {
         self.entries > MAX_AFFILIATIONS || self.bytes > MAX_AFFILIATION_BYTES
     }
@@ -29,26 +37,40 @@ impl Router {
     /// Whether a room, which need not exist yet, would have too many affiliations with these.
     pub fn exceeds_affiliations(&self, name: &str, changes: &[(String, Affiliation)]) -> bool {
         let level = self.level();
-        let mut room = Room::default();
-        if let Some(present) = self.room(name) {
-            let limited = present.limited_affiliations(level);
-            room.affiliations = limited.map(|(jid, it)| (jid.clone(), *it)).collect();
-        }
+        let empty = Room::default();
+        let room = self.room(name).unwrap_or(&empty);
 
-        let before = LISTS.map(|it| room.list_size(level, it));
+        let addresses = changes.iter().map(|(address, _)| address);
+        let before = room.excerpt(addresses.filter(|it| room.is_limited(level, it)));
+        let mut after = before.clone();
         for (address, new) in changes {
-            room.affiliate(address, *new);
+            after.affiliate(address, *new);
         }
 
         // One request of a client can overfill a list, which must not block other changes.
-        LISTS.into_iter().zip(before).any(|(list, before)| {
-            let after = room.list_size(level, list);
-            after.is_exceeded() && (after.bytes > before.bytes || level < Level::COMMON_ROOMS)
+        LISTS.into_iter().any(|list| {
+            let [before, after] = [&before, &after].map(|it| it.list_size(level, list));
+            let is_checked = after.bytes > before.bytes || level < Level::COMMON_ROOMS;
+            is_checked
+                && room
+                    .list_size(level, list)
+                    .replacing(before, after)
+                    .is_exceeded()
         })
     }
 }
 
 impl Room {
+    /// A room with nothing but the affiliations of these addresses, on which their change can be
+    /// measured.
+    pub(super) fn excerpt<'a>(&self, addresses: impl Iterator<Item = &'a String>) -> Self {
+        let entries = addresses.filter_map(|it| Some((it.clone(), *self.affiliations.get(it)?)));
+        Self {
+            affiliations: entries.collect(),
+            ..Self::default()
+        }
+    }
+
     pub(super) fn has_too_many_affiliations(&self, level: Level) -> bool {
         LISTS
             .into_iter()
@@ -102,11 +124,6 @@ impl Room {
         let by_group = &self.extras.by_group;
         let last = by_group.keys().next_back().map_or(0, |it| cost(it, &()));
         level >= Level::COMMON_ROOMS && by_group.bytes() - last >= MAX_AFFILIATION_BYTES
-    }
-
-    fn limited_affiliations(&self, level: Level) -> impl Iterator<Item = (&String, &Affiliation)> {
-        let all = self.affiliations.iter();
-        all.filter(move |(address, _)| self.is_limited(level, address))
     }
 
     fn is_limited(&self, level: Level, address: &str) -> bool {

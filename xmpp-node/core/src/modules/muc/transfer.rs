@@ -150,7 +150,11 @@ pub(in crate::modules) fn set_bookmark(cx: &mut Effects<'_>, room: BareJid<'_>, 
             *stored = new;
         }
     });
-    cx.emit(Event::RoomAdministered(room, &[]));
+    cx.emit(Event::RoomAdministered {
+        room,
+        newcomers: &[],
+        sets_bookmark: true,
+    });
 }
 
 /// Lets newcomers see the last of these messages, each of which has its time, as far as the history

@@ -539,4 +539,6 @@ impl Level {
     pub const UNIFIED_PUSH: Self = V0_8;
     /// An admin request of several steps is stored while it runs, so that the leader can finish it.
     pub const UNFINISHED_REQUESTS: Self = V0_8;
+    /// A change of a group or a room revisits only the seats that it can concern.
+    pub const CONCERNED_SEATS: Self = V0_8;
 }
