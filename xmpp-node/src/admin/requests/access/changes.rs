@@ -1,5 +1,5 @@
-//! Finds who gains, loses or keeps a room by a change. It compares the access in clones of the
-//! router from before and after the change, so it has no copy of the rules.
+//! Finds who gains, loses or keeps a room by a change. It compares the access from before and after
+//! the change, mostly in clones of the router, so it has no copy of the rules.
 //!
 //! Bounds: [`MAX_TICKS`] ticks and [`MAX_PAIRS`] comparisons, off the main thread.
 
@@ -33,6 +33,18 @@ pub(crate) struct Affected {
     pub(crate) all_users: bool,
     /// Whether the members of groups may follow later. Named users follow at once.
     pub(crate) has_backlog: bool,
+    /// Whether a room gets or loses its password, which closes or opens it.
+    pub(crate) sets_password: bool,
+}
+
+impl Affected {
+    /// Whether the change concerns only the named users, and these are few.
+    fn is_narrow(&self) -> bool {
+        let may_reach_others = self.all_users || self.has_backlog || self.sets_password;
+        !may_reach_others
+            && self.named.iter().all(|it| it.contains('@'))
+            && self.named.len() * self.rooms.len() <= MAX_RECORDED_PAIRS
+    }
 }
 
 /// A change that has begun.
@@ -40,7 +52,34 @@ pub(crate) struct Watch {
     affected: Affected,
     caller: Option<Application>,
     /// `None` if there is nothing to compare.
-    before: Option<Trial>,
+    before: Option<Before>,
+}
+
+/// The state from before a change.
+enum Before {
+    Whole(Trial),
+    /// The access by room and user, for a [narrow](Affected::is_narrow) change. While a clone
+    /// exists, the change would copy each of its rooms with all members.
+    Recorded(BTreeMap<(String, String), RoomAccess>),
+}
+
+impl Before {
+    fn of(state: &Reader, affected: &Affected) -> Self {
+        if !affected.is_narrow() {
+            return Self::Whole(state.fork());
+        }
+
+        let router = state.router();
+        let mut recorded = BTreeMap::new();
+        for room in affected.rooms.iter().filter_map(|it| BareJid::of(it)) {
+            for user in affected.named.iter().filter_map(|it| BareJid::of(it)) {
+                if let Some(access) = access_to(&router, room, user) {
+                    recorded.insert((room.to_string(), user.to_string()), access);
+                }
+            }
+        }
+        Self::Recorded(recorded)
+    }
 }
 
 /// Call this before the first command of a change.
@@ -49,7 +88,7 @@ pub(crate) fn watch(state: &Reader, affected: Affected, caller: Option<&Applicat
     let scopes = [Scope::Users, Scope::Rooms].map(stored_scope);
     let may_know = caller.is_none_or(|caller| scopes.iter().all(|it| caller.has(*it)));
     Watch {
-        before: (may_know && !affected.rooms.is_empty()).then(|| state.fork()),
+        before: (may_know && !affected.rooms.is_empty()).then(|| Before::of(state, &affected)),
         caller: caller.cloned(),
         affected,
     }
@@ -67,12 +106,31 @@ pub(crate) async fn access_changes(state: &Reader, mut watch: Watch) -> Conseque
     } else {
         0
     };
-    let compare = move || watch.compare(&before.settled(ticks), &after.settled(ticks));
+    let compare = move || {
+        let after = after.settled(ticks);
+        match before {
+            Before::Whole(before) => {
+                let before = before.settled(ticks);
+                watch.compare(Some(&before), &after, |room, user| {
+                    access_to(&before, room, user)
+                })
+            }
+            Before::Recorded(all) => watch.compare(None, &after, |room, user| {
+                all.get(&(room.to_string(), user.to_string())).cloned()
+            }),
+        }
+    };
     spawn_blocking(compare).await.unwrap_or_default()
 }
 
 impl Watch {
-    fn compare(&self, before: &Router, after: &Router) -> Consequences {
+    /// `before` is `None` if the change can neither open nor close a room.
+    fn compare(
+        &self,
+        before: Option<&Router>,
+        after: &Router,
+        former_access: impl Fn(BareJid<'_>, BareJid<'_>) -> Option<RoomAccess>,
+    ) -> Consequences {
         let mut all = Consequences::default();
         let mut allowance = 0..MAX_PAIRS;
         let mut is_complete = !self.affected.has_backlog || groups::is_settled(after);
@@ -81,8 +139,8 @@ impl Watch {
         for room in rooms.filter(|it| self.shows(after, *it)) {
             let mut change = AccessChange {
                 room: room.to_string(),
-                opened: self.opens(before, after, room),
-                closed: self.opens(after, before, room),
+                opened: before.is_some_and(|it| self.opens(it, after, room)),
+                closed: before.is_some_and(|it| self.opens(after, it, room)),
                 ..AccessChange::default()
             };
             let mut kept: BTreeMap<_, Addresses> = BTreeMap::new();
@@ -96,7 +154,8 @@ impl Watch {
                     break;
                 }
 
-                let [old, new] = [before, after].map(|it| access_to(it, room, user));
+                let old = former_access(room, user);
+                let new = access_to(after, room, user);
                 match (&old, &new) {
                     (None, Some(_)) => change.gained.push(user.as_str()),
                     (Some(old), Some(new)) if old.password && !new.password => {
@@ -210,3 +269,5 @@ pub(crate) fn incomplete() -> Warning {
 const MAX_TICKS: usize = 200;
 /// The most pairs of a user and a room that are compared.
 const MAX_PAIRS: usize = 1_000_000;
+/// The most pairs whose access is recorded beforehand, on the main thread.
+const MAX_RECORDED_PAIRS: usize = 256;

@@ -95,6 +95,7 @@ pub(super) fn watch_room(
         affected.named.extend(address);
     }
     let names_domain = affected.named.iter().any(|it| !it.contains('@'));
+    affected.sets_password = settings.password.is_some();
     affected.has_backlog = settings.members_only.is_some() || names_domain;
 
     drop(router);
