@@ -58,6 +58,21 @@ async def test_commands_give_and_take_contacts_and_rooms(harness: Harness) -> No
         assert (await roster(stream), await bookmarks(stream), members(node, "sales")) == ({}, ["board"], [])
 
 
+async def test_a_named_member_stays_in_the_room_when_its_group_no_longer_has_all_users(harness: Harness) -> None:
+    async with harness.node() as node:
+        ann, bob = node.user("ann", PASSWORD), node.user("bob", PASSWORD)
+        for line in "room serve", "room add hall --private", "group add All --everyone --room hall":
+            node.printed(line)
+        for user in ann, bob:
+            stream = await Stream.user(node, user, PASSWORD)
+            stream.send(f"<presence to='hall@conference.{node.domain}/{user[:3]}'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
+            while (await stream.next()).find("{*}subject") is None:
+                pass
+
+        node.printed("group set All --everyone=false --add-member ann")
+        assert [it["nick"] for it in node.xmpp("room", "show", "hall")["occupants"]] == ["ann"]
+
+
 async def test_commands_name_similar_groups_and_who_keeps_or_loses_a_room(harness: Harness) -> None:
     async with harness.node() as node:
         ann, bob, cyd = [node.user(it, PASSWORD) for it in ("ann", "bob", "cyd")]

@@ -64,7 +64,8 @@ pub(crate) async fn set_group(
             leaving += usize::from(leaves);
         }
     }
-    commands.push(Command::Put(change.clone()));
+    let (before_additions, after_additions) = steps_of(&state.router(), &change);
+    commands.push(Command::Put(before_additions));
     for user in &added {
         let joins = held_sources(&state.router(), user, &change.name).is_empty();
         if joins || !removed.contains(user) {
@@ -72,6 +73,7 @@ pub(crate) async fn set_group(
             joining += usize::from(joins);
         }
     }
+    commands.extend(after_additions.map(Command::Put));
 
     if !will_have_everyone(&state.router(), &change) {
         let growth = joining.saturating_sub(leaving);
@@ -348,6 +350,27 @@ fn group_change(state: &Reader, wanted: &GroupChange) -> Result<Change, AdminErr
         _ => {}
     }
     Ok(change)
+}
+
+/// The parts of a change that precede and follow its new members.
+///
+/// A group of all users must end after them, or they would be removed from its rooms in between.
+/// Its new rooms wait too, because all users would get them.
+fn steps_of(router: &Router, change: &Change) -> (Change, Option<Change>) {
+    let has_everyone = groups::everyone(router, &change.domain) == Some(change.name.as_str());
+    if !has_everyone || will_have_everyone(router, change) {
+        return (change.clone(), None);
+    }
+
+    let mut removal = Change {
+        everyone: None,
+        add_rooms: Vec::new(),
+        ..change.clone()
+    };
+    removal
+        .remove_rooms
+        .retain(|it| !change.add_rooms.contains(it));
+    (removal, Some(change.clone()))
 }
 
 fn will_have_everyone(router: &Router, change: &Change) -> bool {
