@@ -31,6 +31,24 @@ fn an_import_replaces_its_own_until_the_user_binds_a_resource() {
 }
 
 #[test]
+fn an_imported_subscriber_gets_the_presence_of_a_user_who_is_online() {
+    let mut chat = Chat::new();
+    for user in ["ann", "cat"] {
+        chat.say(user, "presence", ">");
+    }
+    chat.take("cat");
+
+    let mut contact = Contact::default();
+    contact.listed = true;
+    contact.from = true;
+    let contacts = vec![(format!("cat@{DOMAIN}"), contact)];
+    chat.import(Import::Add(jid(ANN), Part::Contacts(contacts)));
+
+    let kinds: Vec<_> = chat.take("cat").iter().map(|it| it.kind).collect();
+    assert_eq!(kinds, [Kind::Presence]);
+}
+
+#[test]
 fn a_repeated_import_needs_no_more_space_and_keeps_what_was_published_here() {
     let mut chat = Chat::new();
     chat.harness.propose(1, &pep::Command::Enable(true).into());

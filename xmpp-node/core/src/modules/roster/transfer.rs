@@ -5,7 +5,7 @@ use super::{THIS, change_contact, check_space, versions};
 use crate::jid::BareJid;
 use crate::module::{Access, Event};
 use crate::modules::shared_roster;
-use crate::router::{ConfigureError, Effects, Router};
+use crate::router::{ConfigureError, Effects, Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::user_list::{MAX_LIST_BYTES, MAX_TEXT_BYTES, Tally};
 
@@ -77,6 +77,7 @@ pub(in crate::modules) fn import(
             return Err(ConfigureError::Full);
         }
         let is_listed = new.listed;
+        let is_subscribed = new.from;
         let replace = |contact: &mut Contact| {
             *contact = new;
             Effect::default()
@@ -84,6 +85,11 @@ pub(in crate::modules) fn import(
         change_contact(cx, user, &jid, replace).map_err(|_| ConfigureError::Full)?;
         if is_listed {
             versions::push(cx, user, &jid);
+        }
+        if is_subscribed != old.is_some_and(|it| it.from)
+            && cx.level() >= Level::IMPORTED_SUBSCRIBERS
+        {
+            follow_subscription(cx, user, &jid, is_subscribed);
         }
     }
     Ok(())
@@ -112,19 +118,22 @@ pub(in crate::modules) fn replace(
     if is_listed || old.listed {
         versions::push(cx, user, jid);
     }
-    // A merge can change the subscribers of a user who is online, whose presence must then follow.
+    if is_subscribed != old.from {
+        follow_subscription(cx, user, jid, is_subscribed);
+    }
+    Ok(())
+}
+
+/// An import can change the subscribers of a user who is online, whose presence must then follow.
+fn follow_subscription(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str, is_subscribed: bool) {
     // Colleagues see each other regardless of the roster.
-    if is_subscribed != old.from
-        && !cx.sessions_of(user).is_empty()
-        && !shared_roster::are_colleagues(cx, user, jid)
-    {
+    if !cx.sessions_of(user).is_empty() && !shared_roster::are_colleagues(cx, user, jid) {
         let access = match is_subscribed {
             true => Access::Granted(jid),
             false => Access::Revoked(jid),
         };
         cx.emit(Event::AccessChanged(user, access));
     }
-    Ok(())
 }
 
 pub(in crate::modules) fn export(router: &Router, user: BareJid<'_>) -> Vec<(String, Contact)> {

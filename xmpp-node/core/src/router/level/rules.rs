@@ -541,4 +541,6 @@ impl Level {
     pub const UNFINISHED_REQUESTS: Self = V0_8;
     /// A change of a group or a room revisits only the seats that it can concern.
     pub const CONCERNED_SEATS: Self = V0_8;
+    /// Contacts from an import get the presence of a user who is online.
+    pub const IMPORTED_SUBSCRIBERS: Self = V0_8;
 }
