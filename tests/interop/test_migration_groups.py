@@ -73,3 +73,12 @@ async def test_groups_move_with_their_sources_ids_and_rooms(harness: Harness) ->
         assert data(new, "import", first[0])[0] == 1
         assert records(new, DEALS)[0]["room"]["affiliations"] == {BOB: "owner"}, "an older export gives nothing back"
         assert not groups(new)["All"]["group"]["everyone"]
+
+
+async def test_a_refused_read_only_room_is_left_out_once(harness: Harness) -> None:
+    async with harness.node() as node:
+        node.printed("room serve")
+        node.printed("room add deals")
+        records = [{"owner": DEALS, "data": {"room": {"settings": {"read_only": True}}}}]
+        (left_out,) = node.ask("import", {"records": records})["left_out"]
+        assert "was not created by an import" in left_out["reason"]

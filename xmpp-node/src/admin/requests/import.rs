@@ -238,13 +238,24 @@ async fn flush(state: &Writer, window: Window, done: &mut Imported) -> Result<()
             (_, ConfigureError::Exists) => OTHER_ROOM,
             _ => "the user or room that owns this data does not exist in this cluster",
         };
+        leave_out(done, *record, reason);
+    }
+    Ok(())
+}
+
+/// Reports a refused command. A record can have several in a row, such as a room and its switches.
+/// Once the whole record is left out, the others only follow from that.
+fn leave_out(done: &mut Imported, record: usize, reason: &str) {
+    let is_reported = done.left_out.last().is_some_and(|it| {
+        it.record == record && it.item.is_none() && !wire_text::import::is_partial(&it.reason)
+    });
+    if !is_reported {
         done.left_out.push(LeftOut {
-            record: *record,
+            record,
             item: None,
             reason: reason.to_owned(),
         });
     }
-    Ok(())
 }
 
 /// Waits until the journal is half empty. The other half is for the messages of those who chat
@@ -343,11 +354,7 @@ fn estimate(router: &Router, (record, command): &Step, done: &mut Imported) -> b
         _ => None,
     };
     if let Some(reason) = obstacle {
-        done.left_out.push(LeftOut {
-            record: *record,
-            item: None,
-            reason: reason.to_owned(),
-        });
+        leave_out(done, *record, reason);
         return false;
     }
 
