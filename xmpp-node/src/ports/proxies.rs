@@ -8,11 +8,13 @@
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
 
 use hyper::HeaderMap;
 use ppp::{v1, v2};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpStream;
+use tokio::time::sleep;
 use xmpp_node_api::config::Network;
 
 /// The longest header of version 1.
@@ -23,6 +25,7 @@ const V1_MIN_BYTES: usize = 15;
 const V2_START_BYTES: usize = 16;
 /// The longest header of version 2 that is read. Its extensions may hold a certificate chain.
 const V2_MAX_BYTES: usize = 16 << 10;
+const PEEK_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The proxies in front of one listener.
 #[derive(Debug, Clone, Default)]
@@ -78,12 +81,17 @@ pub(crate) fn is_header(first: &[u8]) -> bool {
 /// [`io::ErrorKind::InvalidData`] if the header is malformed, and any error of the socket.
 pub(crate) async fn read_header(socket: &mut TcpStream) -> io::Result<Option<IpAddr>> {
     let mut first = [0; V1_MAX_BYTES];
-    let peeked = socket.peek(&mut first).await?;
+    let mut peeked = socket.peek(&mut first).await?;
+    // POST and PUT differ from a header only in their second byte. A socket with unread bytes
+    // cannot be awaited, and the caller has a timeout.
+    while first[..peeked] == *b"P" {
+        sleep(PEEK_INTERVAL).await;
+        peeked = socket.peek(&mut first).await?;
+    }
+
     let first = &first[..peeked];
     let malformed = || io::Error::from(io::ErrorKind::InvalidData);
-    // A header may come in pieces, so even one matching byte counts. TLS and XML begin differently,
-    // and POST and PUT differ from the second byte on: only a request whose `P` arrives alone is
-    // mistaken for a header.
+    // A header may come in pieces, so its start is enough. TLS and XML begin differently.
     let begins = |prefix: &[u8]| peeked > 0 && first.iter().zip(prefix).all(|(a, b)| a == b);
     if begins(b"PROXY ") {
         let whole = first.iter().position(|byte| *byte == b'\n');
@@ -177,6 +185,22 @@ mod tests {
         let address = address?.map(|it| it.to_string());
         socket.read_to_string(&mut rest).await?;
         Ok((address, rest))
+    }
+
+    #[tokio::test]
+    async fn a_request_whose_first_byte_arrives_alone_is_no_header() -> io::Result<()> {
+        let listener = TcpListener::bind("127.0.0.1:0").await?;
+        let mut peer = TcpStream::connect(listener.local_addr()?).await?;
+        let (mut socket, _) = listener.accept().await?;
+        peer.write_all(b"P").await?;
+        socket.readable().await?;
+
+        let sending = async move { peer.write_all(b"OST /http-bind HTTP/1.1\r\n").await };
+        let (address, ()) = tokio::try_join!(biased; read_header(&mut socket), sending)?;
+        let mut rest = String::new();
+        socket.read_to_string(&mut rest).await?;
+        assert_eq!((address, &*rest), (None, "POST /http-bind HTTP/1.1\r\n"));
+        Ok(())
     }
 
     #[tokio::test]
