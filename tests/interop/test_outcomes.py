@@ -88,6 +88,10 @@ def test_a_node_refuses_without_a_quorum_but_not_during_an_election(members: lis
     refusals += survivor.exchange("remove_domain", REMOVAL), survivor.exchange("put_bridge", {"name": "late"})
     for status, error in refusals:
         assert (status, error["code"]) == (503, "unavailable") and error["message"].startswith("nothing was changed"), error
+    # What a command reads in order to write it back must be current, or it could revert a later change.
+    assert GONE in survivor.printed("domain list")
+    with pytest.raises(ValueError, match="nothing was changed: this node has no contact"):
+        survivor.printed("domain set unknown.test --anonymous")
     survivor.ask("reload", {})
     survivor.ask("preview", {"request": {"set_group": {"name": "previewed"}}})
     survivor.ask("drain", {"on": False})

@@ -12,7 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::client::conn::http1;
-use hyper::header::{CONTENT_TYPE, HOST};
+use hyper::header::{CACHE_CONTROL, CONTENT_TYPE, HOST, HeaderValue};
 use hyper_util::rt::TokioIo;
 use rustls::ClientConfig;
 use serde_json::Value;
@@ -25,7 +25,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::compatibility;
-use xmpp_node_api::admin::{AdminError, Call, ErrorCode, Payload, Request, Response, call};
+use xmpp_node_api::admin::{AdminError, Call, ErrorCode, Payload, Request, Response, Runs, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::version::{self, TooOld};
 
@@ -62,6 +62,8 @@ pub struct AdminClient {
     has_watchdog: bool,
     /// See [`Self::with_release_check`]. It has the node's version once the node has passed.
     release_check: Option<Arc<OnceCell<Option<String>>>>,
+    /// See [`Self::with_current_reads`].
+    has_current_reads: bool,
 }
 
 impl AdminClient {
@@ -71,6 +73,7 @@ impl AdminClient {
             endpoint,
             has_watchdog: false,
             release_check: None,
+            has_current_reads: false,
         }
     }
 
@@ -81,6 +84,17 @@ impl AdminClient {
         Self {
             release_check: Some(Arc::default()),
             ..self
+        }
+    }
+
+    /// A client for settings that are read, changed and written back, if `is_on`. A node without
+    /// a quorum then refuses to read. Otherwise it could answer with outdated settings, catch up,
+    /// and accept their return.
+    #[must_use]
+    pub fn with_current_reads(&self, is_on: bool) -> Self {
+        Self {
+            has_current_reads: is_on,
+            ..self.clone()
         }
     }
 
@@ -163,7 +177,12 @@ impl AdminClient {
     async fn exchange(&self, request: &Request) -> Result<(bool, Bytes), ClientError> {
         // A node closes the connection at its limit, which would look like a failure of the node.
         let body = request.body().map_err(ClientError::Refused)?;
-        let http_request = post(request.name(), body).map_err(|e| self.unreachable(&e))?;
+        let mut http_request = post(request.name(), body).map_err(|e| self.unreachable(&e))?;
+        if self.has_current_reads && request.runs() == Runs::CaughtUp && !request.writes() {
+            let value = HeaderValue::from_static("no-cache");
+            http_request.headers_mut().insert(CACHE_CONTROL, value);
+        }
+
         let stream = self.open().await?;
         let mut outcome = tokio::select! {
             biased;

@@ -97,7 +97,12 @@ impl Control for Node {
     }
 
     fn catch_up(&self) -> BoxFuture<'_, Result<(), AdminError>> {
-        Box::pin(outcome::require_caught_up(&self.streams.contact))
+        Box::pin(async move {
+            match self.consensus.members().is_empty() {
+                true => Ok(()),
+                false => outcome::require_caught_up(&self.streams.contact).await,
+            }
+        })
     }
 
     fn backup(&self, after: Option<String>) -> BoxFuture<'_, Result<WriteBackup, AdminError>> {

@@ -63,10 +63,17 @@ async fn request(
     headers: HeaderMap,
     body: Body,
 ) -> HttpResponse {
-    let outcome = match read(&name, body).await {
-        Ok(request) => fulfil(control, &caller, with_key(request, &headers)).await,
-        Err(error) => Err(error),
+    let outcome = async {
+        let request = read(&name, body).await?;
+        if headers
+            .get(header::CACHE_CONTROL)
+            .is_some_and(|it| it == "no-cache")
+        {
+            control.catch_up().await?;
+        }
+        fulfil(control, &caller, with_key(request, &headers)).await
     };
+    let outcome = outcome.await;
     if !matches!(outcome, Ok(Response::Users(_) | Response::Rooms(_))) {
         return answer(outcome);
     }

@@ -364,7 +364,7 @@ declare::requests! {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         owners: Vec<String>,
     } -> Consequences,
-        role: Admin, writes: true, runs: Locally, check: [validate_service(domain.as_deref(), creators, owners)],
+        role: Admin, writes: true, runs: CaughtUp, check: [validate_service(domain.as_deref(), creators, owners)],
         object: [domain.as_ref()?], change: [];
     /// Destroys all chat rooms and disables the room service.
     "stop_rooms" StopRooms {} -> Done,

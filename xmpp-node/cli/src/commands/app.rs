@@ -92,6 +92,8 @@ impl AppCommand {
         output: Output,
     ) -> Result<Answer, Failure> {
         self.refuse_if_managed()?;
+        let client =
+            &client.with_current_reads(matches!(self, Self::Add { .. } | Self::Set { .. }));
         let all = list(client).await?;
 
         match self {

@@ -119,7 +119,8 @@ impl CallbridgeCommand {
         if !matches!(self, Self::List { .. } | Self::Show { .. }) {
             managed::refuse("spec.bridges")?;
         }
-        let client = &target.client()?;
+        let rewrites = matches!(self, Self::Set(_) | Self::Limit { .. });
+        let client = &target.client()?.with_current_reads(rewrites);
         if let Some(home) = target.set_up()
             && !belongs(&home, client).await?
         {

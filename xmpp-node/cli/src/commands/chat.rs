@@ -65,7 +65,7 @@ impl ChatCommand {
             Self::Disable => None,
         };
         managed::refuse("spec.chat")?;
-        let client = target.client()?;
+        let client = target.client()?.with_current_reads(true);
         let status = client.status().await?;
         require_level(&status, "chat")?;
         let level = Level(status.level.unwrap_or_default().current);

@@ -174,6 +174,7 @@ async fn warn_of_former_members(client: &AdminClient, domain: &str) {
 
 impl Further {
     async fn execute(self, client: &AdminClient, output: Output) -> Result<Answer, Failure> {
+        let client = &client.with_current_reads(matches!(self, Self::Add(_) | Self::Set(_)));
         let all = list(client).await?;
         let known = |name: &str| {
             all.iter().find(|it| it.name == name).ok_or_else(|| {

@@ -94,9 +94,12 @@ impl FederationCommand {
         client: &AdminClient,
         output: Output,
     ) -> Result<Answer, Failure> {
-        if matches!(self, Self::Enable(_) | Self::Set(_) | Self::Disable { .. }) {
+        let rewrites = matches!(self, Self::Enable(_) | Self::Set(_) | Self::Disable { .. });
+        if rewrites {
             managed::refuse("spec.federation")?;
         }
+
+        let client = &client.with_current_reads(rewrites);
         match self {
             Self::Enable(options) => configure(client, &options, true, output).await,
             Self::Set(options) => configure(client, &options, false, output).await,

@@ -115,6 +115,7 @@ impl RoomCommand {
         client: &AdminClient,
         output: Output,
     ) -> Result<Answer, Failure> {
+        let client = &client.with_current_reads(matches!(self, Self::Serve { .. }));
         match self {
             Self::Serve { off: true, yes, .. } => {
                 let before = of_default_service(list(client).await?);

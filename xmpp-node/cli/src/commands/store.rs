@@ -136,7 +136,11 @@ impl Move {
         let ca = match &self.ca_file {
             Some(file) => Some(prompt::read_ca(file)?),
             None if self.no_ca || postgresql.is_none() => None,
-            None => current_settings(client, None).await?.store_ca,
+            None => {
+                current_settings(&client.with_current_reads(true), None)
+                    .await?
+                    .store_ca
+            }
         };
         let kept = (ca.is_some() && self.ca_file.is_none()).then(|| {
             let effect = "the previous CA is still trusted for the PostgreSQL server";

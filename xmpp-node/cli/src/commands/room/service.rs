@@ -87,6 +87,7 @@ impl ServiceCommand {
         client: &AdminClient,
         output: Output,
     ) -> Result<Answer, Failure> {
+        let client = &client.with_current_reads(matches!(self, Self::Add(_) | Self::Set { .. }));
         let rooms = list(client).await?;
         let all = &rooms.services;
         let known = |domain: &str| {

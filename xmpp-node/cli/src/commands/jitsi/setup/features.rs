@@ -15,7 +15,7 @@ impl Setup {
         &self,
         target: &Target,
     ) -> Result<Option<JitsiFeatures>, Failure> {
-        let shown = async { details(&target.client()?).await };
+        let shown = async { details(&target.client()?.with_current_reads(!self.dry_run)).await };
         match shown.await {
             Ok(details) => Ok(details.status.map(|_| details.features)),
             Err(Failure::Client(ClientError::Unreachable { .. })) if self.dry_run => Ok(None),

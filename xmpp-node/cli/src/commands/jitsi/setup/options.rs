@@ -17,7 +17,8 @@ impl Setup {
         if self.domain.is_none() || self.replace {
             return Ok(None);
         }
-        match current_settings(&target.client()?, self.domain.as_deref()).await {
+        let client = target.client()?.with_current_reads(!self.dry_run);
+        match current_settings(&client, self.domain.as_deref()).await {
             Err(Failure::Client(ClientError::Unreachable { .. })) if self.dry_run => Ok(None),
             settings => Ok(settings?.jitsi),
         }
