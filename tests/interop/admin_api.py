@@ -18,13 +18,18 @@ def call(node: Node, request: str, /, **fields: object) -> dict[str, Any]:
     return answer
 
 
+def scram_keys(digest: str) -> dict[str, object]:
+    """The keys of `PASSWORD`, as `import` takes them."""
+    salt, iterations = b"the salt of all users", 4096
+    salted = hashlib.pbkdf2_hmac(digest, PASSWORD.encode(), salt, iterations)
+    stored, server = hashlib.new(digest, hmac.digest(salted, b"Client Key", digest)).digest(), hmac.digest(salted, b"Server Key", digest)
+    keys = {name: base64.b64encode(value).decode() for name, value in (("salt", salt), ("stored_key", stored), ("server_key", server))}
+    return {"iterations": iterations, **keys}
+
+
 def populate(node: Node, addresses: list[str]) -> None:
     """Imports users that have keys for SCRAM-SHA-256 only."""
-    salt = b"the salt of all users"
-    salted = hashlib.pbkdf2_hmac("sha256", PASSWORD.encode(), salt, 4096)
-    stored, server = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest(), hmac.digest(salted, b"Server Key", "sha256")
-    keys = {name: base64.b64encode(value).decode() for name, value in (("salt", salt), ("stored_key", stored), ("server_key", server))}
-    data = {"user": {"scram_sha_256": {"iterations": 4096, **keys}}}
+    data = {"user": {"scram_sha_256": scram_keys("sha256")}}
     for first in range(0, len(addresses), 2000):
         records = [{"owner": address, "data": data} for address in addresses[first : first + 2000]]
         assert not call(node, "import", records=records)["left_out"]
