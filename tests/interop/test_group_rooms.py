@@ -165,6 +165,7 @@ async def test_the_pages_create_a_private_room_and_its_group(harness: Harness) -
         await at.shot("group-remove")
         await at.to(f"/user?name={ann}")
         await expect(page.locator("#rooms")).to_contain_text("group Staff (all users), owner")
+        await expect(page.locator("#account")).to_contain_text("Staff all users")
 
 
 @pytest.mark.judge("OpenLDAP")

@@ -31,6 +31,8 @@ pub struct UserDetails {
     /// The shared groups whose members appear in the user's roster, sorted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<String>,
+    /// The group of all users of the domain, if the user gets its rooms.
+    pub everyone_group: Option<String>,
     /// Who disabled the user; absent if the user is enabled.
     pub disabled: Option<DisabledBy>,
     /// All reasons for which the user is disabled. The user is enabled when the last one ends.

@@ -131,8 +131,9 @@ fn summary(router: &Router, authority: &Authority<'_>, domain: &str, name: &str)
             abandoned: groups::is_abandoned(router, domain, name),
         }),
         listed: groups::is_listed(router, domain, name),
-        former_members: Some(authority.former_members(router, name))
-            .filter(|it| *it > 0 && !everyone),
+        former_members: (!everyone)
+            .then(|| authority.former_members(router, name))
+            .filter(|it| *it > 0),
         similar: None,
         size: size as u64,
         left_out: left_out as u64,

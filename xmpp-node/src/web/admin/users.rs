@@ -4,9 +4,11 @@ mod changes;
 mod invitations;
 mod personal_data;
 
+use std::collections::BTreeSet;
+
 use axum::routing::get;
 use maud::{Html, html};
-use xmpp_node_api::admin::{Group, UserDetails, call};
+use xmpp_node_api::admin::{UserDetails, call};
 use xmpp_web::page::{Mood, badge, card, rows, when};
 
 use super::form::Form;
@@ -80,7 +82,6 @@ async fn user(admin: &Admin, form: &mut Form) -> Result<Box<UserDetails>, Troubl
 async fn show(admin: Admin, mut form: Form) -> Page {
     let user = user(&admin, &mut form).await?;
     let rooms = super::access::rooms_of(&admin, &form, &user.jid).await?;
-    let groups = admin.request(call::ListGroups {}).await?;
     let link = |path, label: &str| html! { a.button href=(about(path, &user.jid)) { (label) } };
     let actions = html! {
         (link("/user/password", "Set a password"))
@@ -97,7 +98,7 @@ async fn show(admin: Admin, mut form: Form) -> Page {
         h1 { (text(&user.jid)) }
         (admin.report(&form))
         (admin.actions(actions))
-        (card("account", "Account", account(&user, &groups)))
+        (card("account", "Account", account(&user)))
         (card("devices", "Devices", devices(&user, admin.may_change())))
         @if !user.known_devices.is_empty() { (card("known", "Known devices", known_devices(&user, admin.may_change()))) }
         @if !user.push.is_empty() { (card("push", "Push notifications", push(&user))) }
@@ -127,7 +128,7 @@ fn last_login(user: &UserDetails) -> Html {
     last.map_or_else(|| html! { "No record" }, when)
 }
 
-fn account(user: &UserDetails, groups: &[Group]) -> Html {
+fn account(user: &UserDetails) -> Html {
     let by = html! {
         (user.described_reasons())
         @if let Some(due) = user.erasure_due {
@@ -140,18 +141,14 @@ fn account(user: &UserDetails, groups: &[Group]) -> Html {
         @else { "Password " span.sub { "with credentials for " (user.keys.join(" and ")) } }
     };
 
-    let is_own = |it: &&Group| {
-        let has_all = it.everyone && user.disabled.is_none();
-        user.jid.rsplit('@').next() == Some(&it.domain)
-            && (has_all || user.groups.contains(&it.name))
-    };
-    let groups: Vec<&Group> = groups.iter().filter(is_own).collect();
+    let domain = user.jid.rsplit('@').next().unwrap_or_default();
+    let groups: BTreeSet<&String> = user.groups.iter().chain(&user.everyone_group).collect();
     let groups = html! {
         @if groups.is_empty() { "None" }
-        @for (at, group) in groups.iter().enumerate() {
+        @for (at, &name) in groups.iter().enumerate() {
             @if at > 0 { ", " }
-            a href=(super::groups::link(&group.name, &group.domain)) { (text(&group.name)) }
-            @if group.everyone { " " span.sub { "all users" } }
+            a href=(super::groups::link(name, domain)) { (text(name)) }
+            @if user.everyone_group.as_ref() == Some(name) { " " span.sub { "all users" } }
         }
     };
     rows([

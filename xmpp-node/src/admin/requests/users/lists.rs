@@ -5,7 +5,7 @@ use xmpp_core::jid::BareJid;
 use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::last_activity::{self, Seen};
 use xmpp_core::modules::pep::profile;
-use xmpp_core::modules::{accounts, erasure, shared_roster};
+use xmpp_core::modules::{accounts, erasure, groups, shared_roster};
 use xmpp_core::router::{self, Router};
 use xmpp_core::scram::Hash;
 use xmpp_node_api::admin::{
@@ -154,6 +154,7 @@ fn details(
     let seen = last_activity::seen(router, jid);
 
     UserDetails {
+        everyone_group: groups::common_group(router, jid).map(str::to_owned),
         name_reused: router.had_former_user(jid),
         incarnation: router.incarnation(jid).try_into().ok(),
         name: router.name_of(jid).to_owned(),
