@@ -117,6 +117,7 @@ fn survey(
     single_rooms: &[String],
     now: u64,
 ) -> (ErasureSize, Vec<(Collection, u64)>) {
+    let mut single_users = Vec::new();
     let mut domains = BTreeSet::new();
     let mut services = BTreeSet::new();
     let mut archive_days = None;
@@ -132,7 +133,8 @@ fn survey(
             Target::Retention(Content::Files, days) => file_days = Some(*days),
             Target::Retention(_, days) => archive_days = Some(*days),
             Target::RoomRetention(room, days) => room_days.extend([(room.as_str(), *days)]),
-            Target::User(_) | Target::QueuedMessages | Target::RoomFiles => {}
+            Target::User(user) => single_users.extend(user.entity()),
+            Target::QueuedMessages | Target::RoomFiles => {}
         }
     }
     let of_tenants = domains.iter().flat_map(|it| router.rooms_ending_with(it));
@@ -156,7 +158,16 @@ fn survey(
             .or_else(|| last_expired(owner));
         archives.extend(last.and_then(|last| Some((transfer::archive_of(router, owner)?, last))));
     };
-    for (jid, user) in router.users_after("").filter(|(_, it)| !it.is_temporary()) {
+
+    let users: Vec<_> = if archive_days.is_some() || !domains.is_empty() {
+        router.users_after("").collect()
+    } else {
+        let named = single_users.into_iter();
+        named
+            .filter_map(|it| Some((it, router.user(it.as_str())?)))
+            .collect()
+    };
+    for (jid, user) in users.into_iter().filter(|(_, it)| !it.is_temporary()) {
         let is_erased = erases(router, targets, jid);
         if is_erased {
             size.users += 1;
@@ -165,7 +176,15 @@ fn survey(
         }
         add_archive(jid, is_erased);
     }
-    for (jid, _) in router.rooms_after("") {
+
+    let rooms: BTreeSet<&str> = if archive_days.is_some() || !services.is_empty() {
+        router.rooms_after("").map(|(it, _)| it.as_str()).collect()
+    } else {
+        let named = single_rooms.iter().map(String::as_str);
+        let named = named.chain(room_days.keys().copied());
+        named.filter(|it| router.room(it).is_some()).collect()
+    };
+    for jid in rooms.into_iter().filter_map(BareJid::of) {
         let service = router.room_service_at(jid.domain());
         let is_erased = single_rooms.contains(jid.as_str())
             || services.contains(service.map_or_else(|| jid.domain(), |it| &it.domain));
