@@ -1,8 +1,6 @@
 //! Requests that show who uses the shared resources, and list or destroy the rooms of one creator.
 //! Any member fulfils them.
 
-use std::collections::BTreeSet;
-
 use futures::future::join_all;
 use xmpp_base::system;
 use xmpp_core::router::{Command, ConfigureError, GUESTS, Level, Router};
@@ -57,12 +55,15 @@ pub(super) fn top_consumers(
 /// The addresses of the rooms of a creator, who may have been removed. It is an error if there
 /// are none.
 pub(super) fn created_rooms(router: &Router, creator: &str) -> Result<Vec<String>, AdminError> {
-    let name = match creator {
+    let rooms = router.rooms_created_by(&stored_name(creator)?);
+    non_empty(creator, rooms.iter().map(ToString::to_string).collect())
+}
+
+fn stored_name(creator: &str) -> Result<String, AdminError> {
+    Ok(match creator {
         SHOWN_GUESTS => GUESTS.to_owned(),
         address => normalised("creator", address)?.to_string(),
-    };
-    let rooms = router.rooms_created_by(&name);
-    non_empty(creator, rooms.iter().map(ToString::to_string).collect())
+    })
 }
 
 pub(super) async fn destroy_created_rooms(
@@ -73,11 +74,11 @@ pub(super) async fn destroy_created_rooms(
     let created = created_rooms(&state.router(), creator)?;
     // Lower levels do not record creators, and only guess them from the owners.
     state.require_level(Level::ROOM_CREATORS)?;
+    let name = stored_name(creator)?;
     for batch in created.chunks(MAX_ROOMS_AT_ONCE) {
         // A room may have ended since, and somebody else may have taken its name.
-        let present =
-            BTreeSet::from_iter(created_rooms(&state.router(), creator).unwrap_or_default());
-        let rooms: Vec<&String> = batch.iter().filter(|it| present.contains(*it)).collect();
+        let is_theirs = |room: &&String| state.router().room_creator(room) == Some(name.as_str());
+        let rooms: Vec<&String> = batch.iter().filter(is_theirs).collect();
         let commands: Vec<_> = rooms
             .iter()
             .map(|room| Command::DestroyRoom { room })
