@@ -9,6 +9,7 @@ mod room;
 mod xml;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -60,7 +61,7 @@ pub struct Converter {
     level: Level,
     archive: archive::Settings,
     parse: Box<xml::Parse>,
-    router: Router,
+    router: Arc<Router>,
     includes_erased: bool,
     skips_removed: bool,
 }
@@ -130,7 +131,8 @@ impl Converter {
             Some((domain, service))
         });
 
-        let domains = router.clone();
+        let clone = Arc::new(router.clone());
+        let domains = Arc::clone(&clone);
         Self {
             services: services.collect(),
             secrets,
@@ -140,7 +142,7 @@ impl Converter {
             level: router.level(),
             archive: archive::settings(router),
             parse: Box::new(move |text| domains.parse_jid(text)),
-            router: router.clone(),
+            router: clone,
             includes_erased: false,
             skips_removed: false,
         }

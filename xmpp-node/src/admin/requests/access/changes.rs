@@ -96,8 +96,14 @@ pub(crate) fn watch(state: &Reader, affected: Affected, caller: Option<&Applicat
 
 /// Call this after the last command.
 pub(crate) async fn access_changes(state: &Reader, mut watch: Watch) -> Consequences {
-    let Some(before) = watch.before.take() else {
-        return Consequences::default();
+    let before = match watch.before.take() {
+        None => return Consequences::default(),
+        Some(Before::Recorded(all)) => {
+            return watch.compare(None, &state.router(), |room, user| {
+                all.get(&(room.to_string(), user.to_string())).cloned()
+            });
+        }
+        Some(Before::Whole(before)) => before,
     };
 
     let after = state.fork();
@@ -107,18 +113,10 @@ pub(crate) async fn access_changes(state: &Reader, mut watch: Watch) -> Conseque
         0
     };
     let compare = move || {
-        let after = after.settled(ticks);
-        match before {
-            Before::Whole(before) => {
-                let before = before.settled(ticks);
-                watch.compare(Some(&before), &after, |room, user| {
-                    access_to(&before, room, user)
-                })
-            }
-            Before::Recorded(all) => watch.compare(None, &after, |room, user| {
-                all.get(&(room.to_string(), user.to_string())).cloned()
-            }),
-        }
+        let [before, after] = [before, after].map(|it| it.settled(ticks));
+        watch.compare(Some(&before), &after, |room, user| {
+            access_to(&before, room, user)
+        })
     };
     spawn_blocking(compare).await.unwrap_or_default()
 }
@@ -269,5 +267,5 @@ pub(crate) fn incomplete() -> Warning {
 const MAX_TICKS: usize = 200;
 /// The most pairs of a user and a room that are compared.
 const MAX_PAIRS: usize = 1_000_000;
-/// The most pairs whose access is recorded beforehand, on the main thread.
+/// The most pairs whose access is recorded and compared on the main thread.
 const MAX_RECORDED_PAIRS: usize = 256;
