@@ -63,9 +63,13 @@ fn a_change_of_one_member_costs_as_much_in_a_group_of_ten_times_the_size() {
             group: "sales".to_owned(),
             sources: Source::ALL.into(),
         };
+        let described = RoomSettings {
+            description: "No bookmark has this".to_owned(),
+            ..private()
+        };
         let promotion = muc::Command::Put {
             room: "hall".to_owned(),
-            change: room_change(&fixture, private(), &[("u8", Affiliation::Admin)]),
+            change: room_change(&fixture, described, &[("u8", Affiliation::Admin)]),
         };
 
         let commands = [

@@ -164,8 +164,8 @@ impl Module for Groups {
                     advance(cx);
                 }
             }
-            Event::Room(room, RoomEvent::Configured { is_changed, .. })
-                if is_changed || cx.level() < Level::CONCERNED_SEATS =>
+            Event::Room(room, RoomEvent::Configured { old, .. })
+                if cx.level() < Level::CONCERNED_SEATS || seats::are_outdated(cx, room, old) =>
             {
                 note_room(cx, room);
             }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::{THIS, is_in_group_of, is_registered, note_seat};
 use crate::jid::{BareJid, Jid};
 use crate::module::Fact;
-use crate::modules::muc::{self, Affiliation, Room};
+use crate::modules::muc::{self, Affiliation, Room, RoomSettings};
 use crate::modules::pep::provisioning::{bookmark, new_bookmark, put_bookmark, remove_bookmark};
 use crate::modules::{blocking, reach};
 use crate::router::{ChecksumHasher, ChecksumInput, Effects, Level, Router, SessionId, checksum};
@@ -84,6 +84,12 @@ pub(super) fn retry(cx: &mut Effects<'_>, session: SessionId) {
 /// membership there.
 pub(super) fn is_for_announcements(room: &Room) -> bool {
     room.settings.moderated && !room.settings.members_only
+}
+
+/// Whether the seats of a room depend on a setting that differs from these `old` ones.
+pub(super) fn are_outdated(router: &Router, room: BareJid<'_>, old: &RoomSettings) -> bool {
+    let basis = |it: &RoomSettings| (it.members_only, it.moderated, new_bookmark(it));
+    muc::find_room(router, room).is_none_or(|it| basis(&it.settings) != basis(old))
 }
 
 /// Gives a user a bookmark for as long as the user is a member.

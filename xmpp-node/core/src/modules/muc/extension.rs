@@ -79,8 +79,7 @@ pub(crate) enum RoomEvent<'a> {
     /// members-only, strangers are removed next.
     Configured {
         actor: &'a str,
-        /// False if it has got the settings that it had.
-        is_changed: bool,
+        old: &'a RoomSettings,
     },
     /// The room does not exist any more. Its last occupants cause no [`Self::Left`].
     Ended,

@@ -231,7 +231,6 @@ pub(super) fn configure_room(
     actor: &str,
 ) {
     let codes = old.codes_of_change(&new);
-    let is_changed = new != *old;
     let closes = new.members_only && !old.members_only;
     if new.members_only != old.members_only {
         set_open_intent(cx, name, OpenIntent::Chosen);
@@ -241,7 +240,7 @@ pub(super) fn configure_room(
         room.settings = new;
         std::mem::take(&mut room.locked)
     });
-    emit(cx, name, RoomEvent::Configured { actor, is_changed });
+    emit(cx, name, RoomEvent::Configured { actor, old });
 
     review.finish(cx, None, ("", ""));
     if closes && cx.level() < Level::OCCUPANT_REVIEW {
