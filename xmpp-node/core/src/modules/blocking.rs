@@ -76,10 +76,16 @@ impl Blocklist {
 impl<T: Into<String>> FromIterator<T> for Blocklist {
     fn from_iter<I: IntoIterator<Item = T>>(entries: I) -> Self {
         let mut list = Self::default();
-        for entry in entries {
-            list.0.to_mut().insert(entry.into(), ());
-        }
+        list.extend(entries);
         list
+    }
+}
+
+impl<T: Into<String>> Extend<T> for Blocklist {
+    fn extend<I: IntoIterator<Item = T>>(&mut self, entries: I) {
+        for entry in entries {
+            self.0.to_mut().insert(entry.into(), ());
+        }
     }
 }
 
@@ -330,11 +336,10 @@ fn block(
         return Err(StanzaCondition::NotAllowed);
     }
     let old = list_of(cx, user);
-    let (new, all): (_, Blocklist) = (
-        jids.without(&old),
-        old.entries().chain(jids.entries()).collect(),
-    );
-    let fits = all.0.len() <= MAX_BLOCKED_JIDS && all.items().len() as u64 <= MAX_LIST_BYTES;
+    let new = jids.without(&old);
+    let bytes = old.items().len() + new.items().len();
+    let fits = old.0.len() + new.0.len() <= MAX_BLOCKED_JIDS && bytes as u64 <= MAX_LIST_BYTES;
+    drop(old);
     if !new.0.is_empty() {
         if !fits {
             return Err(cx.exceeds("The blocklist has the maximum number or size of JIDs"));
@@ -343,21 +348,23 @@ fn block(
     }
     // Unavailable presence must go out while it still may.
     cx.emit(Event::AccessChanged(user, Access::Blocking(&new)));
-    cx.change_user(THIS, user, |list| *list = all);
+    cx.change_user(THIS, user, |list| list.extend(new.entries()));
     push(cx, user, "block", jids);
     Ok(Xml::default())
 }
 
 /// Unblocks JIDs, or all of them if none is given.
 fn unblock(cx: &mut Effects<'_>, user: BareJid<'_>, jids: &Blocklist) -> Xml {
-    let old = list_of(cx, user);
-    let left = if jids.0.is_empty() {
-        Blocklist::default()
-    } else {
-        old.without(jids)
-    };
-    let unblocked = old.without(&left);
-    cx.change_user(THIS, user, |list| *list = left);
+    let unblocked = cx.change_user(THIS, user, |list| {
+        if jids.0.is_empty() {
+            return std::mem::take(list);
+        }
+        let listed = jids.entries();
+        listed
+            .filter(|it| list.0.to_mut().remove(*it).is_some())
+            .collect()
+    });
+    let unblocked = unblocked.unwrap_or_default();
     push(cx, user, "unblock", jids);
     cx.emit(Event::AccessChanged(user, Access::Unblocked(&unblocked)));
     Xml::default()
