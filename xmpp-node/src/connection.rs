@@ -27,6 +27,7 @@ mod delivery;
 mod ending;
 mod fan_out;
 mod flood;
+mod gathering;
 mod incoming;
 mod invitations;
 mod local_query;

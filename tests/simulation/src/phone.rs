@@ -15,6 +15,7 @@
 //! Acknowledgements (`<a/>`) depend on timing. So they are not in the files, and the test answers
 //! each `<r/>`.
 
+mod crowd;
 mod entries;
 mod node_failure;
 mod steady;

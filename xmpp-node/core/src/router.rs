@@ -301,6 +301,12 @@ impl Router {
         self.queued_bytes
     }
 
+    /// The number of queued items that share the text of this one, including itself.
+    pub fn copies_of(&self, item: &Item) -> u32 {
+        let text = item.shared_text();
+        text.map_or(1, |it| self.copies.count(it.position))
+    }
+
     /// Bytes that modules store, and of requests whose answers shared bridges await. See
     /// [`Self::budgets`].
     pub fn persistent_bytes(&self) -> u64 {

@@ -26,6 +26,7 @@ use super::completion::ReplyCompleter;
 use super::context::rates;
 use super::fan_out::Reservation;
 use super::flood::Flood;
+use super::gathering::Gathering;
 use super::lost::why_lost;
 use super::outgoing::Outgoing;
 use super::pacing::pace;
@@ -91,6 +92,7 @@ pub(super) struct Bound {
     pub(super) enabling: bool,
     /// Decides which stanzas are held back while the client is inactive (XEP-0352).
     pub(super) client_state: ClientState,
+    pub(super) gathering: Gathering,
     /// Number of the last request to remove outdated presences from the queue. Nothing is written
     /// until that is decided.
     pub(super) condensing: u64,

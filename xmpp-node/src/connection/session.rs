@@ -28,6 +28,7 @@ use super::bound::Bound;
 use super::context::rates;
 use super::fan_out::Reservation;
 use super::flood::Flood;
+use super::gathering::Gathering;
 use super::lost::why_ended;
 use super::outgoing::Outgoing;
 use super::phones::{ClientKind, warn_of_configured_timeout};
@@ -397,6 +398,7 @@ impl ServedSession {
                     answers_again: false,
                     enabling: false,
                     client_state: ClientState::default(),
+                    gathering: Gathering::new(requested.session),
                     condensing: 0,
                     resumable: true,
                     detach_seconds: requested.detach_seconds,
@@ -582,6 +584,8 @@ impl ServedSession {
             return None;
         };
 
+        bound.gathering.tick(now);
+
         // While we do not read, the peer may have answered.
         let may_miss_answer = !out.is_empty() || bound.is_paced();
         if bound.confirmation.tick(now - start, may_miss_answer) == Verdict::Unconfirmed {
@@ -632,8 +636,9 @@ impl ServedSession {
             .then(|| bound.confirmation.next_tick());
         let question = question.flatten().map(|tick| start + tick);
         let owed = bound.owed.map(|owed| owed + context.answer_timeout());
+        let gathered = bound.gathering.deadline().filter(|_| bound.more);
 
-        [idle, question, owed, bound.waits_until]
+        [idle, question, owed, gathered, bound.waits_until]
             .into_iter()
             .flatten()
             .min()

@@ -46,6 +46,12 @@ impl Bound {
         }
     }
 
+    /// Whether presences may wait for others. In a short queue, they would take scarce space. The
+    /// focus of a conference invites a participant when it gets its presence.
+    fn may_gather(&self) -> bool {
+        self.has_long_queue && self.client_kind != ClientKind::JitsiProgram
+    }
+
     pub(super) fn fill(&mut self, context: &StreamContext, start: Instant, out: &mut Outgoing) {
         if !self.writes(context) {
             return;
@@ -59,7 +65,9 @@ impl Bound {
                 .filter(|session| session.is_served_by(context.applied.run(), self.stream));
             let cursor = self.confirmation.written();
             let next = session.map(|session| self.client_state.next(&session.queue, cursor));
-            if let (Some(session), Some(Next::Write)) = (session, next) {
+            if let (Some(session), Some(Next::Write)) = (session, next)
+                && !(self.may_gather() && self.gathering.holds(&router, session, cursor))
+            {
                 let (position, has_large_stanza) = delivery::fill(
                     (&router, session, &context.sealing),
                     (cursor, &self.client_state),

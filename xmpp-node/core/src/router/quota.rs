@@ -236,7 +236,7 @@ impl Router {
         // A text that waits already is not counted again. That matters only near the limits, so it
         // is looked up last.
         self.may_broadcasts_grow(to, cost)
-            || self.copies.contain(position) && self.may_broadcasts_grow(to, without_text)
+            || self.copies.count(position) > 0 && self.may_broadcasts_grow(to, without_text)
     }
 
     /// Whether what rooms have sent, to all and to the user of this session, may grow by this many

@@ -50,9 +50,9 @@ impl Copies {
         self.bytes
     }
 
-    /// Whether the text waits in some queue already.
-    pub(crate) fn contain(&self, position: (u64, u32)) -> bool {
-        self.queues.contains_key(&position)
+    /// The number of items that have the text.
+    pub(crate) fn count(&self, position: (u64, u32)) -> u32 {
+        self.queues.get(&position).map_or(0, |it| it.count)
     }
 
     /// The presence that waits with this position in some queue.
