@@ -145,7 +145,7 @@ pub enum Part {
     Killed,
     /// Messages in chat rooms.
     Rooms,
-    /// Messages between clients, all of which are archived.
+    /// Messages between 20 clients, or those of `--crowd`, all of which are archived.
     Archive,
     /// The same between two federated servers.
     Federation,

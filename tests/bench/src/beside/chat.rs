@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result, ensure};
 use futures::future::try_join_all;
 use tokio::time::{Instant, sleep};
 use xmpp_tests::client::Client;
-use xmpp_tests::crowd::crowd;
+use xmpp_tests::crowd::{self, crowd};
 use xmpp_tests::lab::TIMEOUT;
 use xmpp_tests::measure::Threads;
 
@@ -23,18 +23,24 @@ pub(super) type Placement = fn(usize) -> bool;
 /// All users are at the server itself.
 pub(super) const LOCAL: Placement = |_| false;
 
-/// Lets the users chat for so long while `uploaders` others upload one file after the other.
+/// Lets so many `users` chat for so long while `uploaders` others upload one file after the other.
 ///
 /// The CPU time counts from before the first message until all stores have synced the last one,
 /// and are idle.
 pub(super) async fn measure(
     server: &Server,
+    users: usize,
     (mode, uploaders, placement): (Mode, usize, Placement),
     plan: &Plan,
     during: Duration,
 ) -> Result<Figures> {
-    let mut chatting = sessions(server, placement, 0, USERS).await?;
-    let mut uploading = sessions(server, LOCAL, USERS, uploaders).await?;
+    ensure!(
+        users + uploaders <= crowd::USERS,
+        "at most {} users can chat",
+        crowd::USERS
+    );
+    let mut chatting = sessions(server, placement, 0, users).await?;
+    let mut uploading = sessions(server, LOCAL, users, uploaders).await?;
     let before = archived(&mut chatting).await?;
     server.calm().await;
 
@@ -50,7 +56,7 @@ pub(super) async fn measure(
     let (uploaded, spent) = (uploaded?, spent?);
     ensure!(measured.received > 0, "no message arrived in time");
 
-    let mut asking = sessions(server, placement, 0, USERS).await?;
+    let mut asking = sessions(server, placement, 0, users).await?;
     let (added, delivered) = (archived(&mut asking).await? - before, measured.delivered);
     for (_, client) in asking.into_iter().chain(uploading) {
         drop(client.serve(|_| ()));
@@ -132,7 +138,7 @@ pub(super) async fn until_stored<T>(server: &Server, read: impl Fn() -> T) -> Re
     }
 }
 
-/// The users who chat, in pairs.
+/// The usual number of users who chat, in pairs.
 pub(super) const USERS: usize = 20;
 const FILE_BYTES: usize = 1 << 20;
 /// The time in which our stores usually sync a record. The peers wait as long, so all pay for the

@@ -165,14 +165,17 @@ impl<'a> Comparison<'a> {
     /// Measures each mode beside so many uploads at once.
     pub(super) async fn chat(&mut self, cases: &[(String, (Mode, usize, chat::Placement))]) {
         let plan = self.plan;
-        self.record.pairs = (chat::USERS / 2) as u8;
+        let crowd = plan.crowd.filter(|_| self.record.part == Part::Archive);
+        let users = crowd.unwrap_or(chat::USERS).next_multiple_of(2);
+        self.record.pairs = (users / 2) as u8;
         let placement = cases.last().map_or(chat::LOCAL, |(_, case)| case.2);
         for server in &self.servers {
             // A fault shows again in the turns, which note it.
-            let _ = chat::measure(server, (Mode::Window(1), 0, placement), plan, WARM_UP).await;
+            let case = (Mode::Window(1), 0, placement);
+            let _ = chat::measure(server, users, case, plan, WARM_UP).await;
         }
         self.take(cases, async |server, case| {
-            chat::measure(server, case, plan, plan.measure).await
+            chat::measure(server, users, case, plan, plan.measure).await
         })
         .await;
     }

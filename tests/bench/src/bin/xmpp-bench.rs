@@ -55,8 +55,8 @@ struct Arguments {
     /// Number of idle clients on one node [default: 10000; in a comparison 3000 on each server].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(0..=100_000))]
     clients: Option<u32>,
-    /// Number of clients in each of the parts from `chatter` to `idle` [default: as `--part`
-    /// says].
+    /// Number of clients in the part `archive`, and in each of those from `chatter` to `idle`
+    /// [default: as `--part` says].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(2..=100_000), requires = "part")]
     crowd: Option<u32>,
     /// Number of people in the company of the parts `day` and `sizing`; with `--soak`, the default
