@@ -30,6 +30,9 @@ fn observe(node: &Node) -> String {
     if let Some(site) = node.site.get() {
         node.metrics.web.observe(site.counts());
     }
+    if let Some(bytes) = allocated_bytes() {
+        node.metrics.allocated_bytes.set(bytes);
+    }
     let count = |value: usize| i64::try_from(value).unwrap_or(i64::MAX);
     node.metrics
         .streams
@@ -74,4 +77,12 @@ fn observe(node: &Node) -> String {
         .offline_stanzas
         .set(count(totals.offline_stanzas));
     node.metrics.encode()
+}
+
+/// The allocator's bytes in use. Unlike resident memory, they include no free pages.
+fn allocated_bytes() -> Option<i64> {
+    // The allocator counts the blocks of a thread's pages only when it visits them.
+    mimalloc::collect(false);
+    let statistics: serde_json::Value = serde_json::from_str(&mimalloc::stats_json()?).ok()?;
+    statistics["allocated"]["current"].as_i64()
 }

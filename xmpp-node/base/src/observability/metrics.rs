@@ -83,6 +83,8 @@ pub struct Metrics {
     fsync_seconds: Histogram,
     syncs: Syncs,
 
+    /// Bytes that the process has allocated and not freed.
+    pub allocated_bytes: Gauge,
     /// Bytes of log entries that are not purged, in memory and on disk.
     pub log_bytes: Gauge,
     /// Log index of the last snapshot.
@@ -211,6 +213,7 @@ impl Metrics {
             // 50 us (a good SSD) to 1.6 s (a disk that endangers elections).
             fsync_seconds: Histogram::new(exponential_buckets(0.000_05, 2.0, 16)),
             syncs: Syncs::default(),
+            allocated_bytes: Gauge::default(),
             log_bytes: Gauge::default(),
             snapshot_index: Gauge::default(),
             snapshot_pause: Gauge::default(),

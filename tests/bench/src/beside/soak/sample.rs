@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result};
 use rusqlite::{Connection, OpenFlags};
 use serde::Serialize;
 use xmpp_tests::lab::Lab;
-use xmpp_tests::measure::{anonymous, field};
+use xmpp_tests::measure::field;
 
 use super::growth::Tolerance;
 use crate::beside::history;
@@ -59,7 +59,7 @@ pub(super) enum Quantity {
 impl Quantity {
     pub(super) const fn name(self) -> &'static str {
         match self {
-            Self::MemoryMib => "memory (MiB)",
+            Self::MemoryMib => "allocated memory (MiB)",
             Self::Files => "open files",
             Self::Threads => "threads",
             Self::Series => "metric series",
@@ -72,7 +72,9 @@ impl Quantity {
 
     pub(super) const fn tolerance(self) -> Tolerance {
         match self {
-            Self::MemoryMib | Self::SnapshotKib => Tolerance::Share(0.02),
+            // Single nights differ by this much, so their medians differ by less.
+            Self::MemoryMib => Tolerance::Share(0.05),
+            Self::SnapshotKib => Tolerance::Share(0.02),
             // One for each member: pools and rare labels come and go.
             Self::Files | Self::Threads | Self::Series => Tolerance::Amount(3.0),
             Self::StoreMib => Tolerance::Share(0.05),
@@ -99,8 +101,8 @@ async fn of_member(lab: &Lab, node: usize) -> Result<[(Quantity, f64); 7]> {
         .process(node)
         .context("a member has ended")?
         .pid();
-    // Pages of the program and of mapped files come and go with the system's cache.
-    let memory = anonymous(pid).context("a member has ended")?;
+    // Resident memory depends on how the allocations of the day fell on pages, so on timing.
+    let memory = lab.metric(node, "xmpp_allocated_bytes").await?;
     let threads = field(pid, "status", "Threads:").context("a member has ended")?;
     let files = fs::read_dir(format!("/proc/{pid}/fd"))?.count();
 
@@ -112,7 +114,7 @@ async fn of_member(lab: &Lab, node: usize) -> Result<[(Quantity, f64); 7]> {
     let folder = fs::read_dir(lab.cluster.sites()[node].dir.join("snapshots"))?;
     let sizes = folder.filter_map(|file| Some(file.ok()?.metadata().ok()?.len()));
     Ok([
-        (Quantity::MemoryMib, mebibytes(memory)),
+        (Quantity::MemoryMib, mebibytes(memory as u64)),
         (Quantity::Files, files as f64),
         (Quantity::Threads, threads as f64),
         (Quantity::Series, series as f64),

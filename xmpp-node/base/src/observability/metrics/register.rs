@@ -87,6 +87,7 @@ impl Metrics {
             "queue_stanzas": self.sessions.queue_stanzas, "Stanzas in all bridges' queues";
             "queue_bytes": self.sessions.queue_bytes, "Bytes in all bridges' queues";
             "longest_queue": self.sessions.longest_queue, "Stanzas in the longest queue";
+            "allocated_bytes": self.allocated_bytes, "Bytes that the process has allocated and not freed";
             "state_bytes": self.state_bytes, "Bytes in all queues, counted towards limits.state_bytes";
             "kept_bytes": self.kept_bytes, "Bytes stored by all modules, plus pending requests \
                  to or from shared bridges; run `xmpp cluster limits` to see the budgets";
