@@ -80,6 +80,8 @@ pub(crate) use self::remote::REQUEST_KIND;
 /// for so long.
 const SLOW_THRESHOLD: Duration = Duration::from_secs(5);
 
+/// The journal counts as filling for so long afterwards, because each trim empties it for a moment.
+const FILLING_PERIOD: Duration = Duration::from_secs(1);
 /// The most damaged rows that wait to be mended.
 const MAX_BAD_ROWS: usize = 256;
 
@@ -128,6 +130,8 @@ struct Shared {
     busy_since: Option<Instant>,
     /// Since when each batch has left records behind.
     behind_since: Option<Instant>,
+    /// See [`Store::is_journal_filling`].
+    filling_until: Option<Instant>,
     /// Until the store is complete, filling gives up the records up to this one if no member has
     /// them.
     accepted_gap: u64,
@@ -299,10 +303,25 @@ impl Store {
     }
 
     /// Whether records should leave the journal sooner than usual. Files may take only a quarter of
-    /// it.
+    /// it, and beyond that quarter, the meter throttles busy senders although the cluster is idle.
     fn is_journal_filling(&self) -> bool {
         let budget = budget(&self.applied.router());
-        budget.used > budget.limit / 16
+        let now = Instant::now();
+        let mut shared = self.shared.lock();
+        if budget.used > budget.limit / 16 {
+            shared.filling_until = Some(now + FILLING_PERIOD);
+        }
+        shared.filling_until.is_some_and(|until| now < until)
+    }
+
+    /// The time between two turns of a writer, and between two trims. A record stays in the
+    /// journal for two or three such intervals, even if all stores keep up.
+    fn journal_interval(&self) -> Duration {
+        if self.is_journal_filling() {
+            writer::HURRIED_INTERVAL
+        } else {
+            writer::GATHER_INTERVAL
+        }
     }
 
     /// How many of the records that the journal has dropped this store lacks.

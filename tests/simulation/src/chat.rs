@@ -10,8 +10,9 @@ use std::sync::Arc;
 
 use tokio::sync::oneshot;
 use xmpp_core::modules::archive;
-use xmpp_core::modules::store::{Collection, Query, journal};
+use xmpp_core::modules::store::{Collection, Query, budget, journal};
 use xmpp_core::ns;
+use xmpp_core::router::{Command, LimitChange};
 use xmpp_node::admin::Control as _;
 use xmpp_node_api::admin::{self, Request};
 use xmpp_node_api::status::StoreState;
@@ -92,6 +93,46 @@ fn the_only_store_answers_with_its_rows_during_a_long_write() {
     });
     world.until("it answers", 15_000, |_| !answer.is_empty());
     assert_eq!(answer.blocking_recv(), Ok((Some(StoreState::Slow), true)));
+}
+
+/// Beyond a quarter of the journal, busy senders are throttled, and wait for rounds of 20 ms.
+#[test]
+fn heavy_traffic_leaves_the_journal_nearly_empty_while_the_stores_keep_up() {
+    const BUDGET: u64 = 1 << 20;
+    let mut world = World::of(1, Some(3), Setup::default());
+    Chat::begin(&mut world, 1, false);
+    world.chat = None;
+    for host in &mut world.hosts {
+        host.has_slow_syncs = false;
+    }
+    let node = Arc::clone(world.hosts[0].node().expect("it runs"));
+    let limits = Command::SetLimits(Box::new(LimitChange {
+        budgets: vec![("store".to_owned(), Some(BUDGET))],
+        ..LimitChange::default()
+    }));
+    node.streams.proposals.propose(&limits);
+    let mut visitor = Visitor::new(&world.hosts, 0, "ann", 1);
+    for _ in 0..2000 {
+        world.step(false);
+        assert_eq!(visitor.step(), None);
+    }
+    assert_eq!(budget(&node.streams.applied.router()).limit, BUDGET);
+
+    // Each second brings about 45 % of the budget.
+    let text = "x".repeat(2000);
+    let message = format!("<message type='chat' to='bob@{DOMAIN}'><body>{text}</body></message>");
+    let mut peak = 0;
+    for millisecond in 0..3000 {
+        if millisecond % 10 == 0 {
+            visitor.client.send(&message);
+        }
+        world.step(false);
+        assert_eq!(visitor.step(), None);
+        if millisecond >= 1500 {
+            peak = peak.max(budget(&node.streams.applied.router()).used);
+        }
+    }
+    assert!((BUDGET / 16..BUDGET / 4).contains(&peak), "{peak}");
 }
 
 #[test]

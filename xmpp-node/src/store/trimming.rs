@@ -16,7 +16,7 @@ use xmpp_node_api::status::StoreState;
 use super::Store;
 use super::moving::embedded_cursor;
 
-const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+const ANSWER_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The store of a member.
 #[derive(Clone, Copy)]
@@ -39,11 +39,11 @@ pub(super) async fn run(store: &Store) {
         drop(leadership.wait_for(|it| it.leader == Some(own)).await);
         let before = trimmed();
         drop(end.wait_for(|end| *end > Some(before)).await);
-        ticks::next(CHECK_INTERVAL).await;
+        ticks::next(store.journal_interval()).await;
 
         if store.is_journal_filling() {
             // A member that does not answer in time counts with what it said before.
-            let _ = timeout(CHECK_INTERVAL, consensus.ask_all()).await;
+            let _ = timeout(ANSWER_TIMEOUT, consensus.ask_all()).await;
         }
 
         let voters = consensus.voters();

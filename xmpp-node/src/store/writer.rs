@@ -1,9 +1,9 @@
 //! Feeds the database from the journal.
 //!
 //! A record wakes the writer only after a time of rest. Under traffic it looks every
-//! [`GATHER_INTERVAL`], in [`turns`] with the other members. It writes if a query waits, if
-//! [`MIN_BATCH_RECORDS`] records have gathered, and before each sync: see [`syncing`]. It deletes
-//! erased rows and maintains the index between its writes.
+//! [`Store::journal_interval`], in [`turns`] with the other members. It writes if a query waits,
+//! if [`MIN_BATCH_RECORDS`] records have gathered, and before each sync: see [`syncing`]. It
+//! deletes erased rows and maintains the index between its writes.
 //!
 //! After an error it opens the database again and goes on at its cursor, so no record is written
 //! twice or left out. A damaged database stays open, since it is a source for its successor.
@@ -29,8 +29,11 @@ use self::syncing::Syncing;
 use super::copying::Copying;
 use super::{Store, blocking, kept};
 
-/// How long records gather at least.
+/// How long records usually gather.
 pub(super) const GATHER_INTERVAL: Duration = Duration::from_millis(250);
+/// How long they gather while the journal is filling. Shorter turns would cost more CPU time, and
+/// not shorten the slowest deliveries.
+pub(super) const HURRIED_INTERVAL: Duration = Duration::from_millis(125);
 /// Each transaction rewrites several pages, so few records are not worth one.
 const MIN_BATCH_RECORDS: u64 = 512;
 /// The bytes of one transaction, unless one record has more.
@@ -343,9 +346,9 @@ impl<'a> Writer<'a> {
             if is_hindered {
                 ticks::next(RETRY_DELAY).await;
             } else {
-                let consensus = &store.consensus;
-                let turn = turns::next(Instant::now(), &consensus.voters(), consensus.local.id);
-                sleep_until(turn).await;
+                let (voters, own) = (store.consensus.voters(), store.consensus.local.id);
+                let interval = store.journal_interval();
+                sleep_until(turns::next(Instant::now(), interval, &voters, own)).await;
             }
         };
         let mut poll = pin!(next_poll());

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::{GATHER_INTERVAL, MIN_BATCH_RECORDS};
+use super::{HURRIED_INTERVAL, MIN_BATCH_RECORDS};
 
 /// See the module documentation.
 pub(super) struct Syncing {
@@ -39,7 +39,7 @@ impl Syncing {
 
         let is_large = end >= self.cursor + MIN_BATCH_RECORDS;
         let interval = if is_journal_filling || is_large {
-            GATHER_INTERVAL / 2
+            HURRIED_INTERVAL / 2
         } else if now >= self.end.1 + QUIET_PERIOD {
             SHORT_INTERVAL
         } else {
@@ -56,6 +56,7 @@ const LONG_INTERVAL: Duration = Duration::from_millis(4900);
 
 #[cfg(test)]
 mod tests {
+    use super::super::GATHER_INTERVAL;
     use super::*;
 
     #[test]

@@ -5,25 +5,28 @@
 //! whose turn it is. If the clocks of the members differ, only this gain is lost.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use tokio::time::Instant;
 use xmpp_base::runtime::ticks;
 
-use super::GATHER_INTERVAL;
-
-/// When the next turn of a member begins. Each voter has one in every [`GATHER_INTERVAL`].
-pub(super) fn next(now: Instant, voters: &BTreeSet<u64>, member: u64) -> Instant {
+/// When the next turn of a member begins. Each voter has one in every `interval`.
+pub(super) fn next(
+    now: Instant,
+    interval: Duration,
+    voters: &BTreeSet<u64>,
+    member: u64,
+) -> Instant {
     let rank = voters.range(..member).count() as u32;
-    let offset = (GATHER_INTERVAL * rank)
+    let offset = (interval * rank)
         .checked_div(voters.len() as u32)
         .unwrap_or_default();
-    ticks::last_before(now + (GATHER_INTERVAL - offset), GATHER_INTERVAL) + offset
+    ticks::last_before(now + (interval - offset), interval) + offset
 }
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
+    use super::super::GATHER_INTERVAL;
     use super::*;
 
     #[test]
@@ -40,7 +43,8 @@ mod tests {
         for (voters, now, expected) in cases {
             let voters = voters.iter().copied().collect();
             let now = start + Duration::from_millis(now);
-            let turns = [1, 5, 9].map(|it| (next(now, &voters, it) - start).as_millis());
+            let turns =
+                [1, 5, 9].map(|it| (next(now, GATHER_INTERVAL, &voters, it) - start).as_millis());
             assert_eq!(turns, expected, "{voters:?}");
         }
     }
