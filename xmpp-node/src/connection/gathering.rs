@@ -2,44 +2,31 @@
 //!
 //! While people enter a conference, each presence would cost one write for each occupant, and a
 //! write costs much more than the bytes of a presence. So after a stream has written only such
-//! presences, the next ones stay in its queue until the end of its current [`INTERVAL`]. Any other
+//! presences, the next ones stay in its queue until the end of the current [`INTERVAL`]. Any other
 //! stanza, including the client's own presence, is written at once, together with those before it.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 use xmpp_base::runtime::ticks;
-use xmpp_core::router::{Item, Router, Session, SessionId};
+use xmpp_core::router::{Item, Router, Session};
 use xmpp_core::stanza::Kind;
 
 /// The longest delay of a presence.
 const INTERVAL: Duration = Duration::from_millis(200);
-/// The intervals of streams end at this many different times. If all streams wrote at once, other
-/// traffic would wait for them. If each had its own time, each would wake the node.
-const PHASES: u32 = 10;
 /// A presence with fewer recipients causes too few writes to be worth a delay.
 const MIN_RECIPIENTS: u32 = 50;
 /// More presences than this are worth a write of their own.
 const MAX_GATHERED: u64 = 32;
 
 /// Decides when a stream writes the presences of large rooms.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Gathering {
-    /// The number of the stream's phase, below [`PHASES`].
-    phase: u32,
     /// The end of the interval in which the stream has written such presences.
     until: Option<Instant>,
 }
 
 impl Gathering {
-    pub(super) fn new(session: SessionId) -> Self {
-        Self {
-            // Ids are random.
-            phase: session.0 as u32 % PHASES,
-            until: None,
-        }
-    }
-
     /// Whether the stanzas after `cursor` wait. Otherwise the caller writes them.
     pub(super) fn holds(&mut self, router: &Router, session: &Session, cursor: u64) -> bool {
         let is_for_many =
@@ -53,9 +40,8 @@ impl Gathering {
             return true;
         }
 
-        let offset = INTERVAL / PHASES * self.phase;
-        let end = ticks::last_before(Instant::now() + INTERVAL.saturating_sub(offset), INTERVAL);
-        self.until = Some(end + offset);
+        // All streams write at the same moment, so that they share wake-ups and log entries.
+        self.until = Some(ticks::last_before(Instant::now() + INTERVAL, INTERVAL));
         false
     }
 

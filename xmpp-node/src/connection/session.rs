@@ -398,7 +398,7 @@ impl ServedSession {
                     answers_again: false,
                     enabling: false,
                     client_state: ClientState::default(),
-                    gathering: Gathering::new(requested.session),
+                    gathering: Gathering::default(),
                     condensing: 0,
                     resumable: true,
                     detach_seconds: requested.detach_seconds,
