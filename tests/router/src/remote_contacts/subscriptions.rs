@@ -164,7 +164,8 @@ fn imported_contacts_work_without_a_new_request() {
     let user = Jid::parse(ANN).expect("a JID");
     let import = transfer::Command::Add(user, transfer::Part::Contacts(contacts));
     fixture.harness.propose(1, &import.into());
-    assert_eq!(routed(&mut fixture), [""; 0]);
+    let presence = format!("available {ANN}/r>{FAR}");
+    assert_eq!(brief(&routed(&mut fixture)), [presence]);
     log_in_again(&mut fixture);
     let expected = [
         format!("available {ANN}/r>{FAR}"),
