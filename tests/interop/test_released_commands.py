@@ -33,6 +33,7 @@ VOLATILE = {"message", "created", "since", "at", "bytes", "used", "cursor", "las
 #: Keys whose values differ from those of the release on purpose, each with the reason.
 INTENDED = {
     "/chat show/expire_offline": "offline messages expire with the archive by default",
+    "/chat show/missing": "the advice for a missing web client says that it must be of the member's release",
     "/app list/application/private_rooms": "the rooms of applications are private by default",
     "/callbridge list --reveal/secrets/generation": "setting the present password again uses up no generation",
 }
