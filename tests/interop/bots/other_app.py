@@ -3,6 +3,7 @@
 from slidge.util.types import XMPPMessage
 from superduper import Gateway
 from superduper.contact import Contact
+from superduper.legacy_client import SuperDuperClient
 
 # slidge looks for the class of the gateway in this module.
 __all__ = ["Gateway"]
@@ -16,4 +17,9 @@ async def act_in_other_app(contact: Contact, message: XMPPMessage) -> None:
     (await group.get_user_participant()).displayed(f"read-{message.body}")
 
 
+async def send_no_greetings(client: SuperDuperClient) -> None:
+    """slidge's login can crash with a KeyError if a contact writes while the roster is being filled."""
+
+
 Contact.on_message = act_in_other_app
+SuperDuperClient._SuperDuperClient__incoming_messages = send_no_greetings
