@@ -1,7 +1,8 @@
 """The API for applications: tokens, limits, the audit log, and the requests for users and history."""
 
 import json
-from contextlib import ExitStack
+import ssl
+from contextlib import ExitStack, suppress
 from datetime import datetime
 
 import pytest
@@ -214,8 +215,18 @@ def test_removing_a_domain_names_the_applications_that_end_with_it(shop: BackEnd
 
 
 @pytest.mark.slow
-def test_a_node_without_a_quorum_answers_that_the_caller_should_retry(cluster: Cluster, shop: BackEnd) -> None:
+def test_a_node_without_a_quorum_answers_that_the_caller_should_retry_and_then_refuses_connections(cluster: Cluster, shop: BackEnd) -> None:
+    def status() -> int | None:
+        """None if the node has closed the connection or its port."""
+        with suppress(ConnectionError, ssl.SSLEOFError):
+            return shop.status("send_message", to="shop", text="Hello")
+
+    def is_refused() -> bool:
+        assert (found := status()) in (503, None)
+        return found is None
+
     with cluster.nodes[1].frozen(), cluster.nodes[2].frozen():
-        assert shop.status("send_message", to="shop", text="Hello") in (503, 504)
-        assert shop.status("find_users") == shop.status("send_message", to="shop", text="Hello") == 503
+        assert status() in (503, 504)
+        wait_until(is_refused, "the node sends its callers away")
+    wait_until(lambda: status() == 200, "the node serves again")
     cluster.settled()
