@@ -77,6 +77,7 @@ class Upgraded(ChatCluster):
 
         first = self.nodes[0]
         self.announced = first.printed("cluster level")
+        self.warned = first.run(first.binaries / "xmpp", "--socket", first.socket, "chat", "set", "--file-days", "30").stderr
         self.days_before = first.ask("show_chat", {})["upload"]["days"]
         wait_until(lambda: first.printed("cluster level raise --yes"), "the level rises")
 
@@ -102,6 +103,7 @@ def test_the_effects_are_listed_beforehand_and_nothing_is_erased(upgraded: Upgra
 def test_files_of_the_former_default_follow_the_archive(upgraded: Upgraded) -> None:
     host = upgraded.nodes[0]
     assert (upgraded.days_before, host.ask("show_chat", {})["upload"]["days"]) == (30, 0)
+    assert "Warning: when the cluster reaches level 10, files last as long as archived messages" in upgraded.warned
 
     # The released command writes all settings back, also those that it was not asked to change.
     done = host.run(last_release() / "xmpp", "--socket", host.socket, "chat", "set", "--with", "pubsub")

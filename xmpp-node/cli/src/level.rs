@@ -24,6 +24,6 @@ pub(crate) async fn require(
         format!(
             "{option} requires cluster feature level {needed}, but the cluster is at level {level}"
         ),
-        "upgrade all members, then run `xmpp cluster level raise`",
+        "once all members are upgraded, run `xmpp cluster level raise`",
     ))
 }

@@ -8,11 +8,12 @@ use std::net::SocketAddr;
 
 use clap::Subcommand;
 use serde_json::json;
-use xmpp_core::modules::upload::retention::{self, FOREVER};
+use xmpp_core::modules::upload::retention::{self, FOLLOW_ARCHIVE, FOREVER};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Chat, ErasureTarget, PubsubChange, Request, Upload, UploadState, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::progress::say;
 
 use self::options::Options;
 pub(super) use self::options::{Setting, days};
@@ -92,6 +93,11 @@ impl ChatCommand {
             },
         };
 
+        // Lower levels cannot store that somebody has chosen the days of their default.
+        let is_retention_temporary = level < Level::FILES_FOLLOW_ARCHIVE
+            && options.as_ref().and_then(|it| it.file_days())
+                == Some(retention::EARLIER_DEFAULT_DAYS);
+
         let (wanted, kept, text) = match options {
             Some(options) => {
                 let upload = upload_state(&client).await?.settings;
@@ -108,7 +114,7 @@ impl ChatCommand {
                 if wanted.expire_offline == Some(true) {
                     level::require(&client, "--expire-offline", Level::ROOM_RETENTION).await?;
                 }
-                if options.lets_files_follow() {
+                if options.file_days() == Some(FOLLOW_ARCHIVE) {
                     level::require(&client, "--file-days default", Level::FILES_FOLLOW_ARCHIVE)
                         .await?;
                 }
@@ -153,6 +159,13 @@ impl ChatCommand {
         }
         client.call(&Request::SetChat(Box::new(wanted))).await?;
         kept::warn(kept);
+        if is_retention_temporary {
+            say(format_args!(
+                "Warning: when the cluster reaches level {}, files last as long as archived messages\n\
+                 Fix: repeat this command at that level, or choose another number of days\n",
+                Level::FILES_FOLLOW_ARCHIVE
+            ));
+        }
         if let Some(request) = web_client {
             client.call(&request).await?;
         }

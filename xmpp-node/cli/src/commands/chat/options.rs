@@ -170,9 +170,9 @@ impl Options {
         Ok(chat)
     }
 
-    /// Whether the options ask for files to last as long as messages.
-    pub(super) fn lets_files_follow(&self) -> bool {
-        self.files.file_days == Some(FOLLOW_ARCHIVE)
+    /// The retention of files, if the options name it.
+    pub(super) fn file_days(&self) -> Option<u32> {
+        self.files.file_days
     }
 
     /// The request for the web client and the organisation, if the options name either.

@@ -188,7 +188,7 @@ const EFFECTS: &[&str] = &[
     "members-only rooms of users are persistent, and keep their history",
     "open rooms with members or groups stay open; the doctor lists them, and `xmpp room close` makes them private",
     "an incoming hook stops when its room ends, and a hook whose room is missing waits for `xmpp room add`",
-    "files with a retention of 30 days last as long as archived messages, until you set a retention again",
+    "files with a retention of 30 days last as long as archived messages, until you set a retention again; their total quota stays (see `xmpp chat show`)",
     "offline messages expire with the archive, and files with a room's messages; existing retentions begin that after 7 days (see `xmpp erasure list`)",
     "owners cannot end rooms that are read-only or have a retention",
     "uploads are refused when a tenth of the stores' disks is left",
