@@ -132,6 +132,8 @@ async def experience(world: World, fault: str) -> dict[str, Outcome]:
         async with FAULTS[fault](world, holder):
             await eventually(lambda: any(world.floating.holds(it) for it in world.ours.hosts if it is not holder), "the address moves")
             await asyncio.gather(*(flow.delivers() for flow in flows))
+            # While Prosody 0.12 completes a new link, a message can overtake its queue. That message must not be the last one.
+            await asyncio.gather(*(flow.delivers() for flow in flows))
             for task in sending:
                 task.cancel()
             await asyncio.gather(*(flow.reaches(len(flow.sent) - 1) for flow in flows))
