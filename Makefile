@@ -85,7 +85,7 @@ man: release ## write manual pages and shell completions to target/man and targe
 docs: ## build the manual as a site in target/docs; needs npm
 	@scripts/require python && rm -rf $(TARGET)/docs && scripts/docs $(TARGET)/docs
 
-screenshots: ## record the pictures in docs/images with a local cluster; needs chromium and npm
+screenshots: ## record the pictures in docs/images with a local cluster; needs chromium, npm and a font with emojis
 	@scripts/require python && scripts/build
 	XMPP_BIN="$(abspath $(TARGET))/debug" PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/interop/requirements.txt)/bin/python \
 		-m pytest -p no:cacheprovider -n 0 -q -ra tests/interop/screenshots.py
