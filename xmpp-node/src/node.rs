@@ -1,4 +1,5 @@
-//! A node as a whole: its settings, parts, membership and status. [`run`] starts and stops it.
+//! A node as a whole: its settings, parts, membership and status. [`crate::run`] starts and stops
+//! it.
 //!
 //! - A node without a cluster waits until it is initialised, or asks its seeds to take it in.
 //! - A member takes part in votes once a quorum confirms its id.

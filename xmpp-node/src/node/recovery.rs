@@ -1,6 +1,6 @@
 //! Backups, and disaster recovery when all disks or a majority of them are lost.
 //!
-//! While a node runs, its disk belongs to consensus. So [`super::run`] ends the node, lets
+//! While a node runs, its disk belongs to consensus. So [`crate::run`] ends the node, lets
 //! [`Recovery::write`] change the directory, and starts the node again, all in the same process.
 //!
 //! Bounds: one backup and one restoration at a time. A backup is written from a clone of the state,

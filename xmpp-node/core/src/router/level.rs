@@ -2,9 +2,9 @@
 //!
 //! While an administrator upgrades the members one by one, they run different builds and must still
 //! decide alike. So whatever a new build decides or writes differently has a level, and
-//! [`Router::apply`] asks for the level of the state. [`Command::Raise`](super::Command::Raise)
-//! raises it for all members at the same position in the log. It is proposed only when every member
-//! supports the new level, and from then on no member can go back to an older build.
+//! [`Router::apply`] asks for the level of the state. [`Command::Raise`] raises it for all members
+//! at the same position in the log. It is proposed only when every member supports the new level,
+//! and from then on no member can go back to an older build.
 //!
 //! Each rule that depends on the level has a name in `rules`. Code compares the level with that
 //! name inline, and keeps the behaviour of lower levels, because old logs are replayed. The
