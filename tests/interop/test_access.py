@@ -112,6 +112,12 @@ def test_what_is_made_with_default_settings_is_only_for_the_named_people(harness
     assert play(harness.binaries, steps.split("; ")) is None
 
 
+def test_an_imported_ban_applies_once_the_ownership_of_all_rooms_ends(harness: Harness) -> None:
+    steps = "set_service hall owners ann; import_change hall/ann outcast unconfirmed; set_service hall owners unset"
+
+    assert play(harness.binaries, steps.split("; ")) is None
+
+
 def test_the_usual_seeds_take_every_kind_of_step() -> None:
     taken = {step.split()[0] for seed in USUAL_SEEDS for step in generate(seed, LENGTH)}
 

@@ -110,6 +110,39 @@ fn a_former_owner_of_all_rooms_loses_its_role_its_place_and_its_nick() {
 }
 
 #[test]
+fn a_command_changes_what_an_owner_of_all_rooms_is_afterwards() {
+    for new in [Affiliation::Outcast, Affiliation::None, Affiliation::Admin] {
+        for (level, expected) in [(Level(9), Affiliation::Member), (Level::NEWEST, new)] {
+            let mut fixture = Fixture::with_room_at(level, &["ann", "bob"]);
+            fixture.set_affiliation(BOB, "member");
+            fixture.set_service(&[BOB], senders(&[]));
+            fixture.forget();
+
+            let settings = fixture.room().settings.clone();
+            let change = RoomChange {
+                expected: Some(settings.clone()),
+                settings,
+                affiliations: vec![(BOB.to_owned(), new)],
+            };
+            let room = "hall".to_owned();
+            fixture
+                .harness
+                .propose(1, &muc::Command::Put { room, change }.into());
+            assert_eq!(fixture.role_of("bob"), Role::Moderator);
+            assert_eq!(fixture.heard("ann"), [""; 0]);
+
+            fixture.harness.propose(1, &serve(ROOMS));
+            assert_eq!(fixture.harness.router.affiliation("hall", BOB), expected);
+            assert_eq!(
+                fixture.role_of("bob") == Role::None,
+                expected == Affiliation::Outcast
+            );
+            check(&fixture.harness.router);
+        }
+    }
+}
+
+#[test]
 fn a_removed_user_leaves_the_lists_of_a_service_which_stay_closed() {
     for level in [Level(6), Level::NEWEST] {
         let mut fixture = Fixture::new().at_level(level);

@@ -388,9 +388,11 @@ pub(super) fn put_room(
     }
     // New members must not be removed when the room becomes members-only.
     for (address, new) in &change.affiliations {
-        if cx.state(THIS).affiliation(name, address) != *new
-            && !cx.state(THIS).owns_all(name, address)
-        {
+        let owns_all = cx.state(THIS).owns_all(name, address);
+        if owns_all && cx.level() >= Level::LISTED_SERVICE_OWNERS {
+            // The entry applies only once the ownership ends, so the occupants are not told.
+            shares::set_affiliation(cx, name, address, *new);
+        } else if !owns_all && cx.state(THIS).affiliation(name, address) != *new {
             change_affiliation(cx, name, address, *new, ("", ""));
         } else if find_room(cx, name).is_some_and(|it| {
             it.extras.unreviewed.contains_key(address) || it.is_group_member(address)

@@ -543,4 +543,6 @@ impl Level {
     pub const CONCERNED_SEATS: Self = V0_8;
     /// Contacts from an import get the presence of a user who is online.
     pub const IMPORTED_SUBSCRIBERS: Self = V0_8;
+    /// A command changes the affiliation that a room lists for an owner of all rooms.
+    pub const LISTED_SERVICE_OWNERS: Self = V0_8;
 }
