@@ -289,7 +289,7 @@ class World(Deployment):
         assert self.host.enter(address("board"), "host", "<password>sesame</password>")
         self.host.configure(address("board"), persistentroom=1)
 
-        # With an owner at another domain, the service would outlast its tenant. The room ignores
+        # With an owner at another domain, the service would outlast its tenant. The admin API refuses
         # changes of the host's affiliation while the host owns all rooms.
         service = self.ask("reveal_settings", domain=SERVICES["board"])["room_service"]
         self.ask("put_room_service", **service | {"owners": []})

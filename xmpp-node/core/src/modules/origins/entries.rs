@@ -224,10 +224,11 @@ fn nodes<'a>(rules: impl Iterator<Item = (&'a str, &'static str, u64)>) -> Entri
 }
 
 fn room(router: &Router, room: BareJid<'_>, data: &RoomData, topic: Topic) -> Entries {
-    // A room stores nothing about the owners of all rooms.
     let service = router.room_service_at(room.domain());
-    let is_stored = |jid: &str| !service.is_some_and(|it| it.is_owner(jid));
+    let owns_all = |jid: &str| service.is_some_and(|it| it.is_owner(jid));
     if topic == Topic::Affiliations {
+        let is_stored =
+            |jid: &str| router.level() >= Level::LISTED_SERVICE_OWNERS || !owns_all(jid);
         let all = data
             .affiliations
             .iter()
@@ -235,7 +236,8 @@ fn room(router: &Router, room: BareJid<'_>, data: &RoomData, topic: Topic) -> En
         all.map(|(jid, it)| (jid.clone(), right(it.as_str())))
             .collect()
     } else if topic == Topic::Nicks {
-        let all = data.nicks.iter().filter(|it| is_stored(it.0));
+        // An owner of all rooms gets any nick, with or without a reservation.
+        let all = data.nicks.iter().filter(|it| !owns_all(it.0));
         all.map(|(jid, it)| (jid.clone(), entry(checksum(it), false, "")))
             .collect()
     } else {
