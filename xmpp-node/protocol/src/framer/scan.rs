@@ -57,7 +57,7 @@ enum State {
     #[default]
     Text,
     /// After `<`.
-    Html,
+    Markup,
     StartTag,
     /// Inside an attribute value with this quote.
     Value(u8),
@@ -91,9 +91,9 @@ impl Scanner {
                         self.at += length;
                         return Ok(Some(self.token(TokenKind::Text)));
                     }
-                    Some(_) => self.go(State::Html),
+                    Some(_) => self.go(State::Markup),
                 },
-                State::Html => match byte {
+                State::Markup => match byte {
                     b'/' => self.go(State::EndTag),
                     b'!' => self.go(State::Bang),
                     b'?' if context == TokenContext::Beginning => self.go(State::Question),
