@@ -206,7 +206,8 @@ impl Progress {
         }
 
         let mut usual = usual?;
-        if let Some(Record::Started(id)) = observed.record(cluster) {
+        let is_waiting = usual.holds.is_none();
+        if !is_waiting && let Some(Record::Started(id)) = observed.record(cluster) {
             let last = || serde_json::from_str(observed.recorded(cluster, WENT_BACK.key())?).ok();
             // A pinned name is that of the backup which has just been restored.
             let restore = cluster.spec.restore_from.as_ref();

@@ -16,7 +16,7 @@ use crate::crd::{PostgresqlSpec, RestoreSpec};
 use crate::keyring::Secrets;
 use crate::model::Verdict;
 use crate::model::cluster::Cluster;
-use crate::model::{Record, Restoring};
+use crate::model::{Plan, Record, Restoring, Step, Waiting};
 
 /// Key of the cluster's record: `true` if the cluster was initialized from a backup.
 pub const RESTORED: &str = "restored";
@@ -195,10 +195,18 @@ pub fn condition(
     record: &Record,
     restored: bool,
     report: Option<&str>,
-    why: &str,
+    plan: &Plan,
 ) -> Option<Verdict> {
     cluster.spec.restore_from.as_ref()?;
+    // The record outlives the volumes, and describes their data until the loss is confirmed.
+    let has_lost_data = matches!(
+        plan.step,
+        Step::Wait(Waiting::Confirmation) | Step::StartAnew
+    );
+    let waiting = (None, "Waiting", plan.why.clone());
     let (holds, reason, message) = match (record, restored) {
+        (Record::New(_) | Record::Lost, _) => waiting,
+        (Record::Started(_), _) if has_lost_data => waiting,
         (Record::Started(_), true) => (
             Some(true),
             "Restored",
@@ -214,7 +222,6 @@ pub fn condition(
                 "spec.restoreFrom has no effect: cluster {id} has data, and a restore never overwrites data"
             ),
         ),
-        (Record::New(_) | Record::Lost, _) => (None, "Waiting", why.to_owned()),
     };
     Some(Verdict {
         kind: "Restored",

@@ -19,7 +19,7 @@ use crate::crd::XmppCluster;
 use crate::crd::status::BackupStatus;
 use crate::members::view::{Pod as Member, View};
 use crate::model::names::RECOVER;
-use crate::model::{Record, Restoring, Step, Verdict, Waiting};
+use crate::model::{Plan, Record, Restoring, Step, Verdict, Waiting};
 use crate::plan::plan;
 use crate::plan::tests::{names, node, pod};
 
@@ -232,6 +232,14 @@ fn a_new_cluster_waits_for_its_backup_and_never_begins_empty() {
     );
 }
 
+fn plan_of(step: Step) -> Plan {
+    Plan {
+        replicas: 3,
+        step,
+        why: "the reason".to_owned(),
+    }
+}
+
 #[test]
 fn a_cluster_with_data_is_never_restored_and_says_so() {
     let cluster = restored();
@@ -242,7 +250,8 @@ fn a_cluster_with_data_is_never_restored_and_says_so() {
         None::<Restoring>
     );
     let told = |restored| {
-        restoring::condition(&cluster, &started, restored, None, "").expect("it is asked for")
+        restoring::condition(&cluster, &started, restored, None, &plan_of(Step::Rest))
+            .expect("it is asked for")
     };
     assert_eq!(
         (told(false).holds, &*told(false).reason),
@@ -265,11 +274,28 @@ fn a_cluster_with_data_is_never_restored_and_says_so() {
 }
 
 #[test]
+fn a_cluster_that_has_lost_all_volumes_waits_for_its_restore() {
+    let (cluster, started) = (restored(), Record::Started("c1".to_owned()));
+    for step in [Step::Wait(Waiting::Confirmation), Step::StartAnew] {
+        let plan = plan_of(step);
+        for was_restored in [false, true] {
+            let told = restoring::condition(&cluster, &started, was_restored, None, &plan)
+                .expect("it is asked for");
+            assert_eq!(
+                (told.holds, &*told.reason, &*told.message),
+                (None, "Waiting", "the reason")
+            );
+        }
+    }
+}
+
+#[test]
 fn the_restored_backup_is_still_named_when_its_job_is_gone() {
     let (cluster, started) = (restored(), Record::Started("c1".to_owned()));
     let message = |found: &BackupJobs, before: Option<&str>| {
         let report = restoring::report(found, before);
-        let told = restoring::condition(&cluster, &started, true, report.as_deref(), "");
+        let plan = plan_of(Step::Rest);
+        let told = restoring::condition(&cluster, &started, true, report.as_deref(), &plan);
         told.expect("it is asked for").message
     };
     let of = |end| BackupJobs {

@@ -187,7 +187,7 @@ pub(in crate::reconcile) fn backup_findings(
         &ctx.view.record,
         is_restored(ctx),
         report.as_deref(),
-        &plan.why,
+        plan,
     );
     let restored = ctx
         .going_back
