@@ -105,7 +105,9 @@ impl Revisions {
             message = format!("{message}. Not in force: {}", missing.join(", "));
         }
         Some(format!(
-            "{message}. Correct or revert the edit; the operator retries it while it can spare a voter"
+            "{message}. Correct or revert the edit; the operator retries it while it can spare a \
+             voter. With fewer than three members, force a retry with a new annotation in \
+             spec.podTemplate"
         ))
     }
 }
