@@ -126,7 +126,7 @@ def web_client(choice="yes"):
     """The directory of the web client, as the project installs it with `XMPP_WEB_CLIENT=choice`."""
     need("npm")
     script = HERE.parents[1] / "scripts/web-client"
-    files = [path for path in (HERE.parents[1] / "xmpp-node/web-client").rglob("*") if path.is_file() and "node_modules" not in path.parts]
+    files = [path for path in (HERE.parents[1] / "web-client").rglob("*") if path.is_file() and "node_modules" not in path.parts]
     sources = [script, HERE.parents[1] / "Cargo.toml", *sorted(files)]
 
     def make(place):

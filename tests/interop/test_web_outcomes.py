@@ -22,7 +22,7 @@ __all__ = ["team"]
 
 pytestmark = pytest.mark.ceiling(300)
 
-CATALOGUES = Path(__file__).parents[2] / "xmpp-node/web-client/src/locales"
+CATALOGUES = Path(__file__).parents[2] / "web-client/src/locales"
 #: A short film of 64 by 48 pixels, in Base64.
 FILM = """async () => {
     const canvas = Object.assign(document.createElement("canvas"), { width: 64, height: 48 });

@@ -1,4 +1,4 @@
-//! The web client: a page that starts `xmpp-node/web-client`, configured for this cluster.
+//! The web client: a page that starts the code in `web-client/`, configured for this cluster.
 //!
 //! | Path below `/chat/` | Answer |
 //! |---|---|
