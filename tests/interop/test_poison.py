@@ -74,7 +74,7 @@ async def test_one_command_lets_all_members_continue_without_the_stanza(site: Si
 
     site.do(3, "disable")
     n, step, report = await poison(site, "panic", (1, 2))
-    assert "panicked at xmpp-node/replication/src/poison/injection.rs" in report
+    assert "panicked at crates/replication/src/poison/injection.rs" in report
     site.do(n, "cluster", "skip", step)
     site.run(3, "enable")
     await agree(site)

@@ -5,8 +5,8 @@ use std::path::Path;
 
 /// The source of each crate of the server, and the path of its root in the library `xmpp_node`.
 const CRATES: [(&str, &str); 3] = [
-    ("base/src", ""),
-    ("replication/src", "replication::"),
+    ("../crates/base/src", ""),
+    ("../crates/replication/src", "replication::"),
     ("src", ""),
 ];
 

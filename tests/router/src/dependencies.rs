@@ -170,7 +170,7 @@ fn the_allowed_dependencies_have_no_cycle() {
 
 #[test]
 fn modules_have_exactly_the_allowed_dependencies() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../xmpp-node/core/src");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../crates/core/src");
     let mut found = dependencies(&read_sources(&root, ""));
     for (owner, allowed) in ALLOWED.iter().chain(KERNEL) {
         let used = Vec::from_iter(found.remove(*owner).unwrap_or_default());

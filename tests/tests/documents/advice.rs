@@ -21,57 +21,57 @@ use super::{read, root};
 /// The code that gives advice.
 const SOURCES: [&str; 9] = [
     "operator/src",
-    "xmpp-node/backup/src",
-    "xmpp-node/base/src",
-    "xmpp-node/cli/src",
-    "xmpp-node/client/src/text",
-    "xmpp-node/doctor/src",
-    "xmpp-node/replication/src",
+    "crates/backup/src",
+    "crates/base/src",
+    "crates/cli/src",
+    "crates/client/src/text",
+    "crates/doctor/src",
+    "crates/replication/src",
     "xmpp-node/src",
-    "xmpp-node/web/src",
+    "crates/web/src",
 ];
 
 /// The beginnings of paths whose texts may name commands for hosts.
 const EXEMPT: &[&str] = &[
     // A pod refuses these commands, and the refusal names the field to change.
-    "xmpp-node/cli/src/commands/app/warnings.rs",
-    "xmpp-node/cli/src/commands/callbridge",
-    "xmpp-node/cli/src/commands/certs.rs",
-    "xmpp-node/cli/src/commands/cluster.rs",
-    "xmpp-node/cli/src/commands/cluster/join.rs",
-    "xmpp-node/cli/src/commands/cluster/keepalived.rs",
-    "xmpp-node/cli/src/commands/domain/first.rs",
-    "xmpp-node/cli/src/commands/enable.rs",
-    "xmpp-node/cli/src/commands/federation/options",
-    "xmpp-node/cli/src/commands/init",
-    "xmpp-node/cli/src/commands/invite.rs",
-    "xmpp-node/cli/src/commands/jitsi/proxy.rs",
-    "xmpp-node/cli/src/commands/jitsi/setup",
-    "xmpp-node/cli/src/commands/join.rs",
-    "xmpp-node/cli/src/commands/reset.rs",
-    "xmpp-node/cli/src/configuring.rs",
-    "xmpp-node/cli/src/dns_records",
-    "xmpp-node/cli/src/home/",
-    "xmpp-node/cli/src/lifecycle.rs",
-    "xmpp-node/cli/src/new_node",
+    "crates/cli/src/commands/app/warnings.rs",
+    "crates/cli/src/commands/callbridge",
+    "crates/cli/src/commands/certs.rs",
+    "crates/cli/src/commands/cluster.rs",
+    "crates/cli/src/commands/cluster/join.rs",
+    "crates/cli/src/commands/cluster/keepalived.rs",
+    "crates/cli/src/commands/domain/first.rs",
+    "crates/cli/src/commands/enable.rs",
+    "crates/cli/src/commands/federation/options",
+    "crates/cli/src/commands/init",
+    "crates/cli/src/commands/invite.rs",
+    "crates/cli/src/commands/jitsi/proxy.rs",
+    "crates/cli/src/commands/jitsi/setup",
+    "crates/cli/src/commands/join.rs",
+    "crates/cli/src/commands/reset.rs",
+    "crates/cli/src/configuring.rs",
+    "crates/cli/src/dns_records",
+    "crates/cli/src/home/",
+    "crates/cli/src/lifecycle.rs",
+    "crates/cli/src/new_node",
     // A pod has no ACME, no invitations for hosts, and no bridges before it joins.
     "xmpp-node/src/admin/requests/invitation.rs",
     "xmpp-node/src/node/acme/",
-    "xmpp-node/replication/src/consensus/joining.rs",
-    "xmpp-node/base/src/security/tls/invitation/",
+    "crates/replication/src/consensus/joining.rs",
+    "crates/base/src/security/tls/invitation/",
     // These commands are for the computer of an invited person.
     "xmpp-node/src/ports/http/invitation/authority.rs",
     // These files name commands, files or released JSON keys as such, not as the steps of a fix.
-    "xmpp-node/cli/src/commands/data/wording.rs",
-    "xmpp-node/cli/src/commands/support_bundle.rs",
-    "xmpp-node/cli/src/guess.rs",
-    "xmpp-node/cli/src/help.rs",
+    "crates/cli/src/commands/data/wording.rs",
+    "crates/cli/src/commands/support_bundle.rs",
+    "crates/cli/src/guess.rs",
+    "crates/cli/src/help.rs",
 ];
 
 /// The code that the operator's Jobs run.
 const OF_JOBS: [&str; 2] = [
-    "xmpp-node/cli/src/commands/backup",
-    "xmpp-node/cli/src/commands/restore",
+    "crates/cli/src/commands/backup",
+    "crates/cli/src/commands/restore",
 ];
 
 /// Parts of texts that name an option, or a command on files, although no step on Kubernetes

@@ -182,12 +182,12 @@ fn the_page_has_every_key_and_no_other() -> Result<()> {
 
 /// The whole page.
 fn page() -> Result<String> {
-    let source = read("xmpp-node/api/src/config.rs")?;
+    let source = read("crates/api/src/config.rs")?;
     let header = source.lines().map_while(|line| line.strip_prefix("//!"));
     let header: String = header.map(|line| format!("{}\n", line.trim())).collect();
     let example = blocks(&header, "toml").concat();
     let mut page = format!(
-        "<!-- Generated from xmpp-node/api/src/config by `make fix`. -->\n# Configuration of a node\n\n\
+        "<!-- Generated from crates/api/src/config by `make fix`. -->\n# Configuration of a node\n\n\
          `xmpp-node --config FILE` reads one TOML file; `--check` validates it and the files it refers to, then exits. Unknown keys, values\n\
          out of range and invalid certificates are rejected at startup; each error gives the file, key and reason. A minimal file:\n\n\
          ```toml\n{example}```\n\n\
@@ -271,7 +271,7 @@ fn find(key: &str) -> Result<Field> {
 fn fields(section: &str) -> Result<Vec<Field>> {
     let known = SECTIONS.iter().find(|(name, _, _)| *name == section);
     let (_, kind, file) = known.context("an unknown section")?;
-    let source = read(&format!("xmpp-node/api/src/{file}"))?;
+    let source = read(&format!("crates/api/src/{file}"))?;
     let lines = source.lines().map(str::trim);
     let body = lines.skip_while(|line| *line != format!("pub struct {kind} {{"));
     let (mut fields, mut text, mut renamed) = (Vec::new(), Vec::new(), None);

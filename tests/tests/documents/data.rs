@@ -44,7 +44,7 @@ fn each_module_with_state_has_a_row() -> Result<()> {
     let listed = quoted_in_column(0)?;
     let mut names = BTreeSet::new();
     for module in modules::descriptions() {
-        let source = read(&format!("xmpp-node/core/src/modules/{}.rs", module.name))?;
+        let source = read(&format!("crates/core/src/modules/{}.rs", module.name))?;
         let has_no_state = ["type State = ();", "type User = ();"]
             .iter()
             .all(|it| source.contains(it));

@@ -79,7 +79,7 @@ fn shells_split_advice_into_the_same_words() -> Result<()> {
 fn each_value_in_a_suggested_command_is_a_word() -> Result<()> {
     let mut wrong = Vec::new();
     let scanner = Scanner::new()?;
-    for (file, source) in sources_below(&["operator/src", "xmpp-node"])? {
+    for (file, source) in sources_below(&["operator/src", "xmpp-node", "crates"])? {
         let found = scanner.unquoted(&source).into_iter();
         wrong.extend(found.map(|it| format!("{file}: {it}")));
     }
