@@ -41,20 +41,20 @@ test-quick: ## run only unit tests and simulations
 test-bench: ## run each benchmark briefly, to check that it works
 	@scripts/require test && scripts/test benchmarks
 
-interop: ## run only the tests with third-party software, and update docs/reference/interop.md
+interop: ## run only the system tests, with their third-party software, and update docs/reference/interop.md
 	-@scripts/setup base interop
-	@scripts/require test && XMPP_WRITE_DOCUMENTS=1 scripts/test interop
+	@scripts/require test && XMPP_WRITE_DOCUMENTS=1 scripts/test system
 
-interop-slow: ## run the slow tests with third-party software; needs traefik and micromamba
+interop-slow: ## run the slow system tests; needs traefik and micromamba
 	-@scripts/setup base interop slow
-	@scripts/require test && PYTEST_ADDOPTS='-m slow' scripts/test interop
+	@scripts/require test && PYTEST_ADDOPTS='-m slow' scripts/test system
 
 conformance: ## compare component streams, chat and rooms of this server, Prosody and ejabberd, and write tests/conformance/README.md
 	@scripts/setup base interop conformance
 	@scripts/require test && scripts/build
 	python3 tests/conformance/compare.py $(TARGET)/debug
-	XMPP_BIN="$(abspath $(TARGET))/debug" PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/interop/requirements.txt)/bin/python \
-		-m pytest -p no:cacheprovider -q --tb=no tests/interop --prosody
+	XMPP_BIN="$(abspath $(TARGET))/debug" PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/system/requirements.txt)/bin/python \
+		-m pytest -p no:cacheprovider -q --tb=no tests/system --prosody
 
 fuzz: ## run each fuzz target for two minutes; ARGS='--for 600 framer' runs one for longer
 	@scripts/require && scripts/fuzz $(ARGS)
@@ -87,8 +87,8 @@ docs: ## build the manual as a site in target/docs; needs npm
 
 screenshots: ## record the pictures in docs/images with a local cluster; needs chromium, npm and a font with emojis
 	@scripts/require python && scripts/build
-	XMPP_BIN="$(abspath $(TARGET))/debug" PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/interop/requirements.txt)/bin/python \
-		-m pytest -p no:cacheprovider -n 0 -q -ra tests/interop/screenshots.py
+	XMPP_BIN="$(abspath $(TARGET))/debug" PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/system/requirements.txt)/bin/python \
+		-m pytest -p no:cacheprovider -n 0 -q -ra tests/system/support/screenshots.py
 
 verify: ## check format, lints, documentation, dependencies and files; changes nothing; ARGS=--quick omits rustdoc
 	@scripts/require python && scripts/verify $(ARGS)

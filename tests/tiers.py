@@ -74,4 +74,6 @@ class Tiers:
             return []
 
         known = {name for item in items if not item.get_closest_marker("slow") for name in names_of(item)}
-        return [entry for entry, _ in self.entries if entry not in known]
+        folders = [Path(argument).resolve() for argument in config.args]
+        collected = [entry for entry, _ in self.entries if any((config.rootpath / entry).resolve().is_relative_to(it) for it in folders)]
+        return [entry for entry in collected if entry not in known]

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Replays the daily flows against Prosody and ejabberd, and writes what the devices received into flows/recorded.
 
-It needs what compare.py needs. tests/interop/test_daily_flows.py compares this server with the recordings.
+It needs what compare.py needs. tests/system/interop/test_daily_flows.py compares this server with the recordings.
 """
 
 import tempfile

@@ -30,7 +30,7 @@ DASHBOARD = json.loads((FILES / "dashboard.json").read_text())
 ALL = {"$__rate_interval": "10s", "$namespace": ".*", "$cluster": ".*", "$operator": ".*"}
 #: Series that a cluster has only after a fault, or after days: their queries must be right, but may find nothing.
 RARE = {"xmpp_rejects_total", "xmpp_capacity_days_left"}
-#: The demo has no user directory, no ACME and no certificate of a domain. Tests in tests/interop read these metrics from real nodes.
+#: The demo has no user directory, no ACME and no certificate of a domain. Tests in tests/system read these metrics from real nodes.
 UNUSED = {"xmpp_directory_failing", "xmpp_acme_failing", "xmpp_acme_certificate_expiry_seconds", "xmpp_domain_certificate_expiry_seconds"}
 UNUSED |= {"xmpp_acme_certificate_lifetime_seconds", "xmpp_domain_certificate_lifetime_seconds"}
 #: Nor has it backups.

@@ -1,7 +1,7 @@
 //! A minimal client, so that one process can have thousands: direct TLS, SCRAM-SHA-256, a resource,
 //! XEP-0198.
 //!
-//! It keeps one message at a time in memory. Tests with real clients are in `tests/interop`.
+//! It keeps one message at a time in memory. Tests with real clients are in `tests/system`.
 
 mod chat;
 mod rooms;

@@ -183,10 +183,10 @@ fn the_report_adds_up_the_cpu_time_of_each_tier() -> Result<()> {
     };
     let suite = |core, part| format!("<suite>{}{}</suite>", case("core", core), case("2", part));
     for (name, text) in [
-        ("steps", "checks 0 1\ninterop 0 1\ne2e 0 1\n"),
+        ("steps", "checks 0 1\nsystem 0 1\ne2e 0 1\n"),
         ("checks.cpu", "7 2"),
-        ("interop.cpu", "100 0"),
-        ("interop.xml", &suite(50, 30)),
+        ("system.cpu", "100 0"),
+        ("system.xml", &suite(50, 30)),
         // Pods are not descendants of the step, so only the stories know their time.
         ("e2e.cpu", "1 0"),
         ("e2e.xml", &suite(5, 9000)),

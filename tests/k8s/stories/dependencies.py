@@ -1,6 +1,6 @@
 """What a manifest names: an issuer, a bucket, a proxy and PostgreSQL. They run on this machine, and pods reach them through Services.
 
-The mocks only show that a connection arrives. The interop tests check the protocols.
+The mocks only show that a connection arrives. The system tests check the protocols.
 """
 
 import base64

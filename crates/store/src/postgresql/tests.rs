@@ -1,4 +1,4 @@
-//! The suite on Debian's PostgreSQL, and what only a shared database has. `tests/interop` tests
+//! The suite on Debian's PostgreSQL, and what only a shared database has. `tests/system` tests
 //! TCP, TLS and passwords.
 
 use std::fs;

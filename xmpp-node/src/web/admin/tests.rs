@@ -1,5 +1,5 @@
-//! Tables of what the pages make of texts and numbers. `tests/interop/test_web_admin.py` uses the
-//! pages in a browser.
+//! Tables of what the pages make of texts and numbers. `tests/system/admin_pages/test_web_admin.py`
+//! uses the pages in a browser.
 
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
