@@ -13,7 +13,7 @@ help: ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
 
 demo: ## run three nodes and three bridges on loopback for a minute; ARGS='--fault leader' or ARGS=--chat is passed on
-	@scripts/require
+	@scripts/setup/require
 	@[ -e "$(TARGET)/demo/build" ] || echo 'Compiling about 400 crates: 7 minutes on two cores, this once' >&2
 	cargo build --locked --profile demo --no-default-features --package xmpp-demo --package xmpp-node --bin xmpp-demo --bin xmpp-node
 	$(if $(filter --chat,$(ARGS)),@scripts/web-client $(TARGET)/web-client || echo 'Continuing without the web client' >&2)
@@ -26,75 +26,75 @@ cluster-down: ## remove that Kubernetes with all its data
 	@scripts/cluster down
 
 test: ## run unit tests, simulations and clusters of real processes; needs no root and installs nothing
-	@scripts/require test && scripts/test
+	@scripts/setup/require test && scripts/test
 
 test-all: ## the same, and third-party software, earlier releases and Kubernetes; first says what it installs and changes
-	@scripts/require test && scripts/test-setup && scripts/test all
+	@scripts/setup/require test && scripts/test-setup && scripts/test all
 
 test-full: ## the same, and the slow tests, benchmarks and monitoring; needs traefik, Go and micromamba
-	@scripts/require test && scripts/test-setup && scripts/setup slow monitoring
+	@scripts/setup/require test && scripts/test-setup && scripts/setup/debian slow monitoring
 	@XMPP_SLOW=1 XMPP_K8S_ALL=1 scripts/test all benchmarks monitoring
 
 test-quick: ## run only unit tests and simulations
-	@scripts/require test && scripts/test quick
+	@scripts/setup/require test && scripts/test quick
 
 test-bench: ## run each benchmark briefly, to check that it works
-	@scripts/require test && scripts/test benchmarks
+	@scripts/setup/require test && scripts/test benchmarks
 
 interop: ## run only the system tests, with their third-party software, and update docs/reference/interop.md
-	-@scripts/setup base interop
-	@scripts/require test && XMPP_WRITE_DOCUMENTS=1 scripts/test system
+	-@scripts/setup/debian base interop
+	@scripts/setup/require test && XMPP_WRITE_DOCUMENTS=1 scripts/test system
 
 interop-slow: ## run the slow system tests; needs traefik and micromamba
-	-@scripts/setup base interop slow
-	@scripts/require test && PYTEST_ADDOPTS='-m slow' scripts/test system
+	-@scripts/setup/debian base interop slow
+	@scripts/setup/require test && PYTEST_ADDOPTS='-m slow' scripts/test system
 
 conformance: ## compare component streams, chat and rooms of this server, Prosody and ejabberd, and write tests/conformance/README.md
-	@scripts/setup base interop conformance
-	@scripts/require test && scripts/build
+	@scripts/setup/debian base interop conformance
+	@scripts/setup/require test && scripts/build
 	python3 tests/conformance/compare.py $(TARGET)/debug
-	XMPP_BIN="$(abspath $(TARGET))/debug" PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/system/requirements.txt)/bin/python \
+	XMPP_BIN="$(abspath $(TARGET))/debug" PYTHONDONTWRITEBYTECODE=1 $$(scripts/setup/venv tests/system/requirements.txt)/bin/python \
 		-m pytest -p no:cacheprovider -q --tb=no tests/system --prosody
 
 fuzz: ## run each fuzz target for two minutes; ARGS='--for 600 framer' runs one for longer
-	@scripts/require && scripts/fuzz $(ARGS)
+	@scripts/setup/require && scripts/fuzz $(ARGS)
 
 e2e: ## run the tests on a real Kubernetes of three nodes; needs root on Linux, or Docker and kind; ARGS go to pytest
-	@bed=$$(tests/k8s/bed) && scripts/setup base kubernetes $$bed
-	@scripts/require test && tests/k8s/e2e $(ARGS)
+	@bed=$$(tests/k8s/bed) && scripts/setup/debian base kubernetes $$bed
+	@scripts/setup/require test && tests/k8s/e2e $(ARGS)
 
 e2e-all: ## the same, and the slow ones with cert-manager, ExternalDNS, Traefik and SeaweedFS; needs Go and micromamba
-	@bed=$$(tests/k8s/bed) && scripts/setup base kubernetes $$bed
-	@scripts/require test && XMPP_K8S_ALL=1 tests/k8s/e2e $(ARGS)
+	@bed=$$(tests/k8s/bed) && scripts/setup/debian base kubernetes $$bed
+	@scripts/setup/require test && XMPP_K8S_ALL=1 tests/k8s/e2e $(ARGS)
 
 memory: ## measure the operator's memory with 50 clusters at a real API server
-	@scripts/require && tests/k8s/memory "$$(scripts/static)/xmpp-operator"
+	@scripts/setup/require && tests/k8s/memory "$$(scripts/static)/xmpp-operator"
 
 monitoring: ## test alerts, each query of the dashboard, and Argo CD's health script; needs prometheus and lua5.4 from Debian
-	@scripts/require test && scripts/test monitoring
+	@scripts/setup/require test && scripts/test monitoring
 
 images: ## write the container images as OCI archives to target/images, without Docker; XMPP_PROFILE=quick builds faster
-	@scripts/require && scripts/images $(TARGET)/images
+	@scripts/setup/require && scripts/images $(TARGET)/images
 
 packages: ## write everything that a release consists of to target/packages; XMPP_REGISTRY and XMPP_ARCHITECTURES change it
-	@scripts/require && rm -rf $(TARGET)/packages && scripts/packages $(TARGET)/packages
+	@scripts/setup/require && rm -rf $(TARGET)/packages && scripts/packages $(TARGET)/packages
 
 man: release ## write manual pages and shell completions to target/man and target/completions
 	scripts/pages $(TARGET) $(TARGET)/release
 
 docs: ## build the manual as a site in target/docs; needs npm
-	@scripts/require python && rm -rf $(TARGET)/docs && scripts/docs $(TARGET)/docs
+	@scripts/setup/require python && rm -rf $(TARGET)/docs && scripts/docs $(TARGET)/docs
 
 screenshots: ## record the pictures in docs/images with a local cluster; needs chromium, npm and a font with emojis
-	@scripts/require python && scripts/build
-	XMPP_BIN="$(abspath $(TARGET))/debug" PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/system/requirements.txt)/bin/python \
+	@scripts/setup/require python && scripts/build
+	XMPP_BIN="$(abspath $(TARGET))/debug" PYTHONDONTWRITEBYTECODE=1 $$(scripts/setup/venv tests/system/requirements.txt)/bin/python \
 		-m pytest -p no:cacheprovider -n 0 -q -ra tests/system/support/screenshots.py
 
 verify: ## check format, lints, documentation, dependencies and files; changes nothing; ARGS=--quick omits rustdoc
-	@scripts/require python && scripts/verify $(ARGS)
+	@scripts/setup/require python && scripts/verify $(ARGS)
 
 fix: ## correct what `make verify` can correct, and write the generated documents
-	@scripts/require python && scripts/fix
+	@scripts/setup/require python && scripts/fix
 
 bench: benchmarks ## measure throughput, latency, CPU time and memory of one node and of three; ARGS=--beside compares with other servers
 	$(SHIPPED) && $(TARGET)/release/xmpp-bench $(ARGS)
@@ -113,11 +113,11 @@ pgo: benchmarks ## record the profile that guides the compiler for packages and 
 
 .PHONY: release benchmarks dist
 release:
-	@scripts/require
+	@scripts/setup/require
 	cargo build --release --locked $(WORKSPACE) --bins
 benchmarks:
-	@scripts/require
+	@scripts/setup/require
 	cargo build --release --locked $(WORKSPACE) --bin xmpp-bench --bin xmpp-bench-failover
 dist:
-	@scripts/require
+	@scripts/setup/require
 	cargo build --profile dist --locked $(WORKSPACE) --bin xmpp-node --bin xmpp-bench

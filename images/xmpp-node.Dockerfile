@@ -13,7 +13,8 @@ RUN --mount=type=cache,target=/cache --mount=type=cache,target=/cargo/registry \
 
 FROM docker.io/library/node:26-bookworm-slim AS web-client
 COPY Cargo.toml /src/
-COPY scripts/retry scripts/web-client scripts/web-sources /src/scripts/
+COPY scripts/setup/retry /src/scripts/setup/
+COPY scripts/web-client scripts/web-sources /src/scripts/
 COPY web-client /src/web-client
 # yes, omemo (adds a library under the GPL) or no.
 ARG XMPP_WEB_CLIENT=yes

@@ -38,7 +38,7 @@ jobs:
           fetch-depth: 0 # the previous release is built from its commit
       - uses: ./.github/actions/languages
       - run: git config --global --add safe.directory "$PWD"
-      - run: scripts/setup base interop
+      - run: scripts/setup/debian base interop
       - run: XMPP_CACHE=$HOME/.cache/xmpp-cluster scripts/test external system
   monitoring:
     runs-on: ubuntu-24.04
@@ -46,5 +46,5 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/languages
-      - run: sudo scripts/setup monitoring
+      - run: sudo scripts/setup/debian monitoring
       - run: make monitoring

@@ -36,7 +36,7 @@ jobs:
         name: Install the pinned kind, kubectl and Helm
         run: |
           . tests/k8s/settings.sh
-          sudo scripts/setup kubernetes
+          sudo scripts/setup/debian kubernetes
           GOBIN=$RUNNER_TEMP/bin go install "sigs.k8s.io/kind@v$KIND"
           echo "$RUNNER_TEMP/bin" >>"$GITHUB_PATH"
           tests/k8s/build >>"$GITHUB_PATH"

@@ -4,7 +4,7 @@
     compare.py BINARIES [TABLE...]
 
 BINARIES is the directory with xmpp, xmpp-node and callbridge. The tables are `Chat` and `Components`. It needs ports of loopback, root
-for ejabberd, and the packages of `scripts/setup interop conformance`.
+for ejabberd, and the packages of `scripts/setup/debian interop conformance`.
 """
 
 import re
