@@ -91,10 +91,10 @@ screenshots: ## record the pictures in docs/images with a local cluster; needs c
 		-m pytest -p no:cacheprovider -n 0 -q -ra tests/system/support/screenshots.py
 
 verify: ## check format, lints, documentation, dependencies and files; changes nothing; ARGS=--quick omits rustdoc
-	@scripts/setup/require python && scripts/verify $(ARGS)
+	@scripts/setup/require python && scripts/check/verify $(ARGS)
 
 fix: ## correct what `make verify` can correct, and write the generated documents
-	@scripts/setup/require python && scripts/fix
+	@scripts/setup/require python && scripts/check/fix
 
 bench: benchmarks ## measure throughput, latency, CPU time and memory of one node and of three; ARGS=--beside compares with other servers
 	$(SHIPPED) && $(TARGET)/release/xmpp-bench $(ARGS)

@@ -7,4 +7,4 @@
 //! that only tests need are in `tests/Cargo.toml`, so that the tests of the core need not build
 //! kube.
 //!
-//! `scripts/check-features` names the features that its manifest lacks.
+//! `scripts/check/features` names the features that its manifest lacks.
