@@ -6,7 +6,7 @@ TARGET := $(or $(CARGO_TARGET_DIR),target)
 # Optimised programs must not get the features for tests.
 WORKSPACE := --workspace --exclude xmpp-tests
 # Benchmarks measure the node of packages and images, unless XMPP_NODE_BIN names another.
-SHIPPED := XMPP_NODE_BIN=$${XMPP_NODE_BIN:-$$(XMPP_PROGRAMS=xmpp-node scripts/static)/xmpp-node} && export XMPP_NODE_BIN
+SHIPPED := XMPP_NODE_BIN=$${XMPP_NODE_BIN:-$$(XMPP_PROGRAMS=xmpp-node scripts/build/static)/xmpp-node} && export XMPP_NODE_BIN
 
 .PHONY: help demo cluster cluster-down docs screenshots test test-all test-full test-quick test-bench verify fix bench bench-failover soak profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
 help: ## this list
@@ -51,7 +51,7 @@ interop-slow: ## run the slow system tests; needs traefik and micromamba
 
 conformance: ## compare component streams, chat and rooms of this server, Prosody and ejabberd, and write tests/conformance/README.md
 	@scripts/setup/debian base interop conformance
-	@scripts/setup/require test && scripts/build
+	@scripts/setup/require test && scripts/build/debug
 	python3 tests/conformance/compare.py $(TARGET)/debug
 	XMPP_BIN="$(abspath $(TARGET))/debug" PYTHONDONTWRITEBYTECODE=1 $$(scripts/setup/venv tests/system/requirements.txt)/bin/python \
 		-m pytest -p no:cacheprovider -q --tb=no tests/system --prosody
@@ -68,7 +68,7 @@ e2e-all: ## the same, and the slow ones with cert-manager, ExternalDNS, Traefik 
 	@scripts/setup/require test && XMPP_K8S_ALL=1 tests/k8s/e2e $(ARGS)
 
 memory: ## measure the operator's memory with 50 clusters at a real API server
-	@scripts/setup/require && tests/k8s/memory "$$(scripts/static)/xmpp-operator"
+	@scripts/setup/require && tests/k8s/memory "$$(scripts/build/static)/xmpp-operator"
 
 monitoring: ## test alerts, each query of the dashboard, and Argo CD's health script; needs prometheus and lua5.4 from Debian
 	@scripts/setup/require test && scripts/test monitoring
@@ -86,7 +86,7 @@ docs: ## build the manual as a site in target/docs; needs npm
 	@scripts/setup/require python && rm -rf $(TARGET)/docs && scripts/docs $(TARGET)/docs
 
 screenshots: ## record the pictures in docs/images with a local cluster; needs chromium, npm and a font with emojis
-	@scripts/setup/require python && scripts/build
+	@scripts/setup/require python && scripts/build/debug
 	XMPP_BIN="$(abspath $(TARGET))/debug" PYTHONDONTWRITEBYTECODE=1 $$(scripts/setup/venv tests/system/requirements.txt)/bin/python \
 		-m pytest -p no:cacheprovider -n 0 -q -ra tests/system/support/screenshots.py
 
@@ -109,7 +109,7 @@ profile: dist ## draw a flame graph of three nodes under 1000 messages/s; ARGS=w
 	scripts/profile $(TARGET)/dist $(ARGS)
 
 pgo: benchmarks ## record the profile that guides the compiler for packages and images; needs rustup's llvm-tools
-	built=$$(XMPP_PGO=record XMPP_PROGRAMS=xmpp-node scripts/static) && scripts/pgo record $(TARGET)/release/xmpp-bench "$$built/xmpp-node"
+	built=$$(XMPP_PGO=record XMPP_PROGRAMS=xmpp-node scripts/build/static) && scripts/build/pgo record $(TARGET)/release/xmpp-bench "$$built/xmpp-node"
 
 .PHONY: release benchmarks dist
 release:

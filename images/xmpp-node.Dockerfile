@@ -9,12 +9,13 @@ ARG XMPP_COMMIT
 # release, quick or dist. The mounts need BuildKit.
 ARG XMPP_PROFILE=release
 RUN --mount=type=cache,target=/cache --mount=type=cache,target=/cargo/registry \
-    built=$(scripts/static) && mkdir /out && find "$built" -maxdepth 1 -type f -executable -exec cp {} /out ';'
+    built=$(scripts/build/static) && mkdir /out && find "$built" -maxdepth 1 -type f -executable -exec cp {} /out ';'
 
 FROM docker.io/library/node:26-bookworm-slim AS web-client
 COPY Cargo.toml /src/
 COPY scripts/setup/retry /src/scripts/setup/
-COPY scripts/web-client scripts/web-sources /src/scripts/
+COPY scripts/build/web-sources /src/scripts/build/
+COPY scripts/web-client /src/scripts/
 COPY web-client /src/web-client
 # yes, omemo (adds a library under the GPL) or no.
 ARG XMPP_WEB_CLIENT=yes

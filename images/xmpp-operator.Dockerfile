@@ -9,7 +9,7 @@ ARG XMPP_COMMIT
 # release, quick or dist. The mounts need BuildKit.
 ARG XMPP_PROFILE=release
 RUN --mount=type=cache,target=/cache --mount=type=cache,target=/cargo/registry \
-    built=$(scripts/static) && mkdir /out && find "$built" -maxdepth 1 -type f -executable -exec cp {} /out ';'
+    built=$(scripts/build/static) && mkdir /out && find "$built" -maxdepth 1 -type f -executable -exec cp {} /out ';'
 
 FROM scratch
 COPY --from=build /out/xmpp-operator /bin/

@@ -35,7 +35,8 @@ pub(crate) async fn restore(lab: &Lab, population: Population) -> Result<()> {
     for (node, site) in cluster.sites().iter().enumerate() {
         cluster.kill(node).await;
 
-        // Under scripts/pgo the signal hits a wrapper, and the node writes until it has shut down.
+        // Under scripts/build/pgo the signal hits a wrapper, and the node writes until it has shut
+        // down.
         let lock = File::open(site.dir.join("lock"))?;
         until("the node has stopped", async || lock.try_lock().is_ok()).await?;
 
