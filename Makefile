@@ -74,13 +74,13 @@ monitoring: ## test alerts, each query of the dashboard, and Argo CD's health sc
 	@scripts/setup/require test && scripts/test monitoring
 
 images: ## write the container images as OCI archives to target/images, without Docker; XMPP_PROFILE=quick builds faster
-	@scripts/setup/require && scripts/images $(TARGET)/images
+	@scripts/setup/require && scripts/package/images $(TARGET)/images
 
 packages: ## write everything that a release consists of to target/packages; XMPP_REGISTRY and XMPP_ARCHITECTURES change it
-	@scripts/setup/require && rm -rf $(TARGET)/packages && scripts/packages $(TARGET)/packages
+	@scripts/setup/require && rm -rf $(TARGET)/packages && scripts/package/all $(TARGET)/packages
 
 man: release ## write manual pages and shell completions to target/man and target/completions
-	scripts/pages $(TARGET) $(TARGET)/release
+	scripts/package/man-pages $(TARGET) $(TARGET)/release
 
 docs: ## build the manual as a site in target/docs; needs npm
 	@scripts/setup/require python && rm -rf $(TARGET)/docs && scripts/docs $(TARGET)/docs

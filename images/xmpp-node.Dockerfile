@@ -1,6 +1,6 @@
 # Server, command lines and callbridge: static programs and the web client, run as nobody in particular.
 #   docker build -f images/xmpp-node.Dockerfile --build-arg XMPP_COMMIT=$(git rev-parse --short=7 HEAD) -t xmpp-node .
-# `scripts/images` reads the last stage to make the same image without Docker: it understands these instructions only.
+# `scripts/package/images` reads the last stage to make the same image without Docker: it understands these instructions only.
 FROM docker.io/library/rust:1.100.1-bookworm AS build
 WORKDIR /src
 COPY . .

@@ -1,6 +1,6 @@
 # The operator: one static program and nothing else, run as nobody in particular.
 #   docker build -f images/xmpp-operator.Dockerfile --build-arg XMPP_COMMIT=$(git rev-parse --short=7 HEAD) -t xmpp-operator .
-# `scripts/images` reads the last stage to make the same image without Docker: it understands these instructions only.
+# `scripts/package/images` reads the last stage to make the same image without Docker: it understands these instructions only.
 FROM docker.io/library/rust:1.100.1-bookworm AS build
 WORKDIR /src
 COPY . .

@@ -131,7 +131,7 @@ def refusal(bed, thing):
 
 
 def test_the_manifest_for_those_without_helm_is_what_the_chart_renders(tmp_path):
-    run(ROOT / "scripts/render", tmp_path / "operator.yaml")
+    run(ROOT / "scripts/package/render-chart", tmp_path / "operator.yaml")
     assert (tmp_path / "operator.yaml").read_text() == (ROOT / "deploy/operator.yaml").read_text()
 
 

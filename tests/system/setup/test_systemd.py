@@ -17,7 +17,7 @@ from booted import MISSING, Booted
 from conftest import binaries
 from harness import CEILING, wait_until
 
-SCRIPTS = Path(__file__).resolve().parents[3] / "scripts"
+SCRIPTS = Path(__file__).resolve().parents[3] / "scripts/package"
 UNIT = "xmpp-node@var-lib-xmpp.service"
 #: The trigger of man-db would index all manual pages of the machine.
 DPKG = "dpkg --no-triggers"
@@ -30,7 +30,7 @@ pytestmark = pytest.mark.skipif(MISSING is not None, reason=str(MISSING))
 def package(tmp_path_factory):
     """Makes the package of the programs under test, in this version."""
     folder = tmp_path_factory.mktemp("package")
-    subprocess.run([SCRIPTS / "pages", folder, binaries()], check=True)
+    subprocess.run([SCRIPTS / "man-pages", folder, binaries()], check=True)
     programs = folder / "programs"
     programs.mkdir()
     for program in ("xmpp", "xmpp-node", "pki", "callbridge", "kubectl-xmpp"):
