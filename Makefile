@@ -83,7 +83,7 @@ man: release ## write manual pages and shell completions to target/man and targe
 	scripts/package/man-pages $(TARGET) $(TARGET)/release
 
 docs: ## build the manual as a site in target/docs; needs npm
-	@scripts/setup/require python && rm -rf $(TARGET)/docs && scripts/docs $(TARGET)/docs
+	@scripts/setup/require python && rm -rf $(TARGET)/docs && scripts/docs/build-site $(TARGET)/docs
 
 screenshots: ## record the pictures in docs/images with a local cluster; needs chromium, npm and a font with emojis
 	@scripts/setup/require python && scripts/build/debug

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from conftest import binaries
 
-SCRIPT = Path(__file__).resolve().parents[3] / "scripts/command-page"
+SCRIPT = Path(__file__).resolve().parents[3] / "scripts/docs/command-reference"
 
 
 def test_the_reference_of_commands_is_up_to_date() -> None:

@@ -1,4 +1,4 @@
-// Adapts mdBook's search, which knows neither synonyms nor a weight for a page. scripts/check-search tests the result.
+// Adapts mdBook's search, which knows neither synonyms nor a weight for a page. scripts/docs/check-search tests the result.
 (() => {
   /** What people type, and the manual's word for it. */
   const SYNONYMS = new Map([
