@@ -26,28 +26,28 @@ cluster-down: ## remove that Kubernetes with all its data
 	@scripts/cluster down
 
 test: ## run unit tests, simulations and clusters of real processes; needs no root and installs nothing
-	@scripts/setup/require test && scripts/test
+	@scripts/setup/require test && scripts/test/run
 
 test-all: ## the same, and third-party software, earlier releases and Kubernetes; first says what it installs and changes
-	@scripts/setup/require test && scripts/test-setup && scripts/test all
+	@scripts/setup/require test && scripts/test/prepare && scripts/test/run all
 
 test-full: ## the same, and the slow tests, benchmarks and monitoring; needs traefik, Go and micromamba
-	@scripts/setup/require test && scripts/test-setup && scripts/setup/debian slow monitoring
-	@XMPP_SLOW=1 XMPP_K8S_ALL=1 scripts/test all benchmarks monitoring
+	@scripts/setup/require test && scripts/test/prepare && scripts/setup/debian slow monitoring
+	@XMPP_SLOW=1 XMPP_K8S_ALL=1 scripts/test/run all benchmarks monitoring
 
 test-quick: ## run only unit tests and simulations
-	@scripts/setup/require test && scripts/test quick
+	@scripts/setup/require test && scripts/test/run quick
 
 test-bench: ## run each benchmark briefly, to check that it works
-	@scripts/setup/require test && scripts/test benchmarks
+	@scripts/setup/require test && scripts/test/run benchmarks
 
 interop: ## run only the system tests, with their third-party software, and update docs/reference/interop.md
 	-@scripts/setup/debian base interop
-	@scripts/setup/require test && XMPP_WRITE_DOCUMENTS=1 scripts/test system
+	@scripts/setup/require test && XMPP_WRITE_DOCUMENTS=1 scripts/test/run system
 
 interop-slow: ## run the slow system tests; needs traefik and micromamba
 	-@scripts/setup/debian base interop slow
-	@scripts/setup/require test && PYTEST_ADDOPTS='-m slow' scripts/test system
+	@scripts/setup/require test && PYTEST_ADDOPTS='-m slow' scripts/test/run system
 
 conformance: ## compare component streams, chat and rooms of this server, Prosody and ejabberd, and write tests/conformance/README.md
 	@scripts/setup/debian base interop conformance
@@ -57,7 +57,7 @@ conformance: ## compare component streams, chat and rooms of this server, Prosod
 		-m pytest -p no:cacheprovider -q --tb=no tests/system --prosody
 
 fuzz: ## run each fuzz target for two minutes; ARGS='--for 600 framer' runs one for longer
-	@scripts/setup/require && scripts/fuzz $(ARGS)
+	@scripts/setup/require && scripts/test/fuzz $(ARGS)
 
 e2e: ## run the tests on a real Kubernetes of three nodes; needs root on Linux, or Docker and kind; ARGS go to pytest
 	@bed=$$(tests/k8s/bed) && scripts/setup/debian base kubernetes $$bed
@@ -71,7 +71,7 @@ memory: ## measure the operator's memory with 50 clusters at a real API server
 	@scripts/setup/require && tests/k8s/memory "$$(scripts/build/static)/xmpp-operator"
 
 monitoring: ## test alerts, each query of the dashboard, and Argo CD's health script; needs prometheus and lua5.4 from Debian
-	@scripts/setup/require test && scripts/test monitoring
+	@scripts/setup/require test && scripts/test/run monitoring
 
 images: ## write the container images as OCI archives to target/images, without Docker; XMPP_PROFILE=quick builds faster
 	@scripts/setup/require && scripts/package/images $(TARGET)/images
@@ -106,7 +106,7 @@ soak: benchmarks ## repeat a working day on one cluster for an hour, and fail if
 	$(SHIPPED) && $(TARGET)/release/xmpp-bench --soak $(ARGS)
 
 profile: dist ## draw a flame graph of three nodes under 1000 messages/s; ARGS=window:64 for another load
-	scripts/profile $(TARGET)/dist $(ARGS)
+	scripts/test/profile $(TARGET)/dist $(ARGS)
 
 pgo: benchmarks ## record the profile that guides the compiler for packages and images; needs rustup's llvm-tools
 	built=$$(XMPP_PGO=record XMPP_PROGRAMS=xmpp-node scripts/build/static) && scripts/build/pgo record $(TARGET)/release/xmpp-bench "$$built/xmpp-node"

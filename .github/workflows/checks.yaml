@@ -39,7 +39,7 @@ jobs:
       - uses: ./.github/actions/languages
       - run: git config --global --add safe.directory "$PWD"
       - run: scripts/setup/debian base interop
-      - run: XMPP_CACHE=$HOME/.cache/xmpp-cluster scripts/test external system
+      - run: XMPP_CACHE=$HOME/.cache/xmpp-cluster scripts/test/run external system
   monitoring:
     runs-on: ubuntu-24.04
     timeout-minutes: 45

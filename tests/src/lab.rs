@@ -346,7 +346,7 @@ impl Lab {
 
 /// A new cluster did not start in time, as can happen on a busy machine.
 ///
-/// This is the only error after which `scripts/test-rust` repeats a test. Later waits never return
+/// This is the only error after which `scripts/test/rust` repeats a test. Later waits never return
 /// it: a test that ends there skips its final count, so a repetition could hide a lost message.
 #[derive(Debug)]
 pub struct MissedDeadline {

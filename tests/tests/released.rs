@@ -35,7 +35,8 @@ fn released(commit: &str) -> PathBuf {
 /// The folder with the programs of a release.
 fn programs_of(commit: &str) -> Result<PathBuf> {
     let releases = std::env::var_os("XMPP_RELEASES").map(PathBuf::from);
-    let releases = releases.context("XMPP_RELEASES: set it to what `scripts/releases` prints")?;
+    let releases =
+        releases.context("XMPP_RELEASES: set it to what `scripts/test/releases` prints")?;
     Ok(releases.join(commit))
 }
 

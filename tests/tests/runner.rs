@@ -1,4 +1,4 @@
-//! `scripts/test-rust` and `scripts/test-report`, with tests that hang, fail, pass only at the
+//! `scripts/test/rust` and `scripts/test/report`, with tests that hang, fail, pass only at the
 //! second try, or are costly.
 
 use std::fs;
@@ -73,7 +73,7 @@ fn a_hanging_test_is_killed_and_only_a_missed_deadline_gets_a_second_try() -> Re
     compile(dir.path(), &TESTS.replace("MISSED_DEADLINE", &late))?;
     fs::write(at("steps"), "clusters 1 0\ncrashed 9 0\n")?;
 
-    let script = "\"$0/test-rust\" clusters artifacts clusters.xml || \"$0/test-report\" .";
+    let script = "\"$0/test/rust\" clusters artifacts clusters.xml || \"$0/test/report\" .";
     let ran = Command::new("sh")
         .args([
             "-c",
@@ -124,7 +124,7 @@ fn only_the_small_size_reduces_and_leaves_out_costly_tests() -> Result<()> {
     let costly = "# A comment.\n\nxmpp-tests::large\nxmpp-tests::seeded SEEDS=2\n";
     fs::write(at("tests/costly.txt"), costly)?;
     let run = |size| {
-        Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/test-rust"))
+        Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/test/rust"))
             .args(["unit", "artifacts", "unit.xml"])
             .envs([("XMPP_TEST_SIZE", size), ("XMPP_TEST_FILTER", "")])
             .current_dir(&dir)
@@ -164,7 +164,7 @@ fn the_report_names_costly_tests_without_failing() -> Result<()> {
     fs::write(dir.path().join("steps"), "unit 0 1\n")?;
     fs::write(dir.path().join("unit.xml"), suite)?;
 
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/test-report");
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/test/report");
     let ran = Command::new(script).arg(dir.path()).output()?;
     let report = String::from_utf8(ran.stdout)?;
     let end = "tests/costly.txt:\n  b: 25 s\n  a: 11 s\n\n3 passed, 0 failed\n";
@@ -194,7 +194,7 @@ fn the_report_adds_up_the_cpu_time_of_each_tier() -> Result<()> {
         fs::write(dir.path().join(name), text)?;
     }
 
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/test-report");
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/test/report");
     let ran = Command::new(script).arg(dir.path()).output()?;
     ensure!(ran.status.success(), "{ran:?}");
 

@@ -21,7 +21,7 @@ LAST_RELEASE = "5f41567"
 
 def last_release() -> Path:
     """The folder with the programs of the last release, which are built if they are missing."""
-    return Path(subprocess.check_output(["scripts/releases"], cwd=Path(__file__).parents[3], text=True).strip()) / LAST_RELEASE
+    return Path(subprocess.check_output(["scripts/test/releases"], cwd=Path(__file__).parents[3], text=True).strip()) / LAST_RELEASE
 
 
 @dataclass
