@@ -1,4 +1,4 @@
-# The only front door: `make help` lists what there is. Everything longer than a line is a script in scripts/.
+# The only front door: `make help` lists what there is. Everything longer than a line is a script in a folder of scripts/.
 
 # Third-party software and earlier releases, which all clones share.
 export XMPP_CACHE ?= $(HOME)/.cache/xmpp-cluster
@@ -20,10 +20,10 @@ demo: ## run three nodes and three bridges on loopback for a minute; ARGS='--fau
 	XMPP_WEB_CLIENT_DIR="$(abspath $(TARGET))/web-client" $(TARGET)/demo/xmpp-demo $(if $(filter --chat,$(ARGS)),,--for 60s) $(ARGS)
 
 cluster: ## build the images and run an XMPP cluster on a local Kubernetes; needs Docker and kind, or root on Linux
-	@scripts/cluster up
+	@scripts/cluster/local up
 
 cluster-down: ## remove that Kubernetes with all its data
-	@scripts/cluster down
+	@scripts/cluster/local down
 
 test: ## run unit tests, simulations and clusters of real processes; needs no root and installs nothing
 	@scripts/setup/require test && scripts/test/run

@@ -31,7 +31,7 @@ def folder(bed: Bed, tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def install(folder: Path, namespace: str) -> str:
     values = "crds.create=false,networkPolicy.enabled=true"
-    return run(ROOT / "scripts/cluster-install", folder, namespace, "dev", "--set", values, within=4 * CHANGE)
+    return run(ROOT / "scripts/cluster/install", folder, namespace, "dev", "--set", values, within=4 * CHANGE)
 
 
 @pytest.fixture(scope="module")
@@ -174,5 +174,5 @@ def test_all_missing_tools_are_named_before_anything_is_built(tmp_path: Path) ->
     for tool in ("bash", "date", "dirname", "uname"):
         (tmp_path / tool).symlink_to(shutil.which(tool))
     with pytest.raises(ValueError, match="(?s)cargo.*python3 is.*docker is.*kind is.*kubectl is.*helm is.*nothing was built"):
-        run("env", "-i", f"PATH={tmp_path}", f"HOME={tmp_path}", "XMPP_K8S_BED=kind", ROOT / "scripts/cluster", "up")
+        run("env", "-i", f"PATH={tmp_path}", f"HOME={tmp_path}", "XMPP_K8S_BED=kind", ROOT / "scripts/cluster/local", "up")
     assert not (tmp_path / ".cache").exists()
