@@ -31,10 +31,10 @@ use jiff::Timestamp;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::ObjectMeta;
-use xmpp_node_client::identity::{PeerIdentity, Role};
-use xmpp_node_client::issue::{Authority, Facts, Pair};
-use xmpp_node_client::secret::new_secret;
-use xmpp_node_client::tls::Caller;
+use xmpp_net::identity::{PeerIdentity, Role};
+use xmpp_net::issue::{Authority, Facts, Pair};
+use xmpp_net::secret::new_secret;
+use xmpp_net::tls::Caller;
 
 use crate::api::Object;
 use crate::model::cluster::Cluster;

@@ -20,7 +20,7 @@ use kube::config::{
 use kube::{Client, Config};
 use tokio::time::timeout;
 use tower::{BoxError, service_fn};
-use xmpp_node_client::proxy::{Convention, Proxies, Proxy};
+use xmpp_net::proxy::{Convention, Proxies, Proxy};
 
 /// kubectl's options that select the API server and the identity.
 #[derive(Args, Debug, Default)]

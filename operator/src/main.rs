@@ -111,7 +111,7 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
-    xmpp_node_client::tls::install_provider();
+    xmpp_net::tls::install_provider();
     let arguments = Arguments::parse();
     tracing_subscriber::fmt()
         .with_env_filter(EnvFilter::new(&arguments.log_filter))

@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use tokio::time::{Instant, sleep, timeout};
+use xmpp_admin::connection::{AdminClient, ClientError, Endpoint, Obstacle};
+use xmpp_net::tls::Caller;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{Call, Request, Response};
 use xmpp_node_api::status::{NodeRole, NodeStatus};
-use xmpp_node_client::admin::{AdminClient, ClientError, Endpoint, Obstacle};
-use xmpp_node_client::tls::Caller;
 
 use crate::model::names::ADMIN_PORT;
 
@@ -129,7 +129,7 @@ impl Members {
         pod: &str,
         call: C,
     ) -> Result<C::Response, ClientError> {
-        xmpp_node_client::admin::unpack(pod, self.call(pod, &call.into()).await?)
+        xmpp_admin::connection::unpack(pod, self.call(pod, &call.into()).await?)
     }
 
     fn client(&self, pod: &str, address: &str) -> Option<AdminClient> {

@@ -15,8 +15,8 @@ pub mod release;
 mod step;
 pub mod users;
 
+use xmpp_admin::text::loss;
 use xmpp_node_api::admin::Survivors;
-use xmpp_node_client::text::loss;
 
 pub use self::address::ExternalAddress;
 pub(crate) use self::address::network;

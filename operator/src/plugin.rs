@@ -41,8 +41,8 @@ use std::process::ExitCode;
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 use serde::Serialize;
-use xmpp_node_client::arguments;
-use xmpp_node_client::progress::with_wait_notice;
+use xmpp_admin::arguments;
+use xmpp_admin::progress::with_wait_notice;
 
 use self::access::Access;
 pub use self::access::RIGHTS;
@@ -190,7 +190,7 @@ enum Command {
 
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
-    xmpp_node_client::tls::install_provider();
+    xmpp_net::tls::install_provider();
     run(std::env::args_os())
 }
 

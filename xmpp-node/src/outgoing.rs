@@ -13,8 +13,8 @@ use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, RootCertStore};
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::TcpStream;
-use xmpp_node_client::proxy::{Convention, Proxies, Proxy};
-use xmpp_node_client::tls::{install_provider, provider};
+use xmpp_net::proxy::{Convention, Proxies, Proxy};
+use xmpp_net::tls::{install_provider, provider};
 
 const KEEPALIVE_DELAY: Duration = Duration::from_secs(60);
 

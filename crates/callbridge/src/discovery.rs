@@ -10,7 +10,7 @@ use std::time::Duration;
 use hickory_resolver::net::NetError;
 use hickory_resolver::proto::rr::{Name, RData, RecordType};
 use tokio::task::JoinSet;
-use xmpp_node_client::dns::{self, Resolver};
+use xmpp_net::dns::{self, Resolver};
 use xmpp_protocol::srv::{self, Target};
 
 use crate::config::{Config, HostPort, Servers};

@@ -34,7 +34,7 @@ async fn main() -> ExitCode {
         };
     }
     let given: Vec<_> = std::env::args_os().collect();
-    if let Some(fault) = xmpp_node_client::arguments::pasted_key(&Arguments::command(), &given) {
+    if let Some(fault) = xmpp_admin::arguments::pasted_key(&Arguments::command(), &given) {
         eprintln!("callbridge: {fault}");
         return ExitCode::from(2);
     }

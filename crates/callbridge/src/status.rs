@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
 use serde::Serialize;
-use xmpp_node_client::text::age;
+use xmpp_admin::text::age;
 
 use crate::config::HostPort;
 use crate::error::Failure;

@@ -26,7 +26,7 @@ pub(crate) async fn connector(
         .await
         .and_then(|bytes| roots(&bytes).map_err(|what| invalid(ca, &what)));
     let roots = roots.map_err(|error| Failure::TrustedCa(error.into()))?;
-    let provider = xmpp_node_client::tls::provider();
+    let provider = xmpp_net::tls::provider();
     let builder = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .expect("the provider has cipher suites of TLS 1.2 and 1.3")

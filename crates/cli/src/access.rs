@@ -1,8 +1,8 @@
 //! Shows who can read a room, and the consequences that the node has computed for a change.
 
+use xmpp_admin::connection::{AdminClient, ClientError};
+use xmpp_admin::progress::say;
 use xmpp_node_api::admin::{Consequences, ErrorCode, Request, Response, RoomAccess, call};
-use xmpp_node_client::admin::{AdminClient, ClientError};
-use xmpp_node_client::progress::say;
 
 use crate::terminal::inline;
 

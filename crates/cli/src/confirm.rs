@@ -7,11 +7,11 @@
 use std::io::IsTerminal as _;
 
 use bytesize::ByteSize;
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::say;
 use xmpp_node_api::admin::{
     ErasureScope, ErasureSize, ErasureTarget, MAX_ERASURE_TARGETS, Settings, call,
 };
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::say;
 
 use crate::{Failure, prompt};
 

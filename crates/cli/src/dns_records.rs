@@ -13,10 +13,10 @@ mod acme;
 use std::net::{IpAddr, SocketAddr};
 
 use serde::Serialize;
+use xmpp_admin::connection::AdminClient;
 use xmpp_doctor::records::{FLOATING, TTL, https_host};
 use xmpp_node_api::admin::{FederationState, call};
 use xmpp_node_api::status::{FederationPort, NodeStatus};
-use xmpp_node_client::admin::AdminClient;
 
 use crate::{Answer, Failure, Output};
 

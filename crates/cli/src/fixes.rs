@@ -2,8 +2,8 @@
 
 use std::io::ErrorKind;
 
+use xmpp_admin::connection::Obstacle;
 use xmpp_node_api::admin::ErrorCode;
-use xmpp_node_client::admin::Obstacle;
 
 use super::managed;
 

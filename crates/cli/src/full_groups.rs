@@ -2,10 +2,10 @@
 //!
 //! It asks for the status, whose cost does not grow with the users of a group.
 
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::say;
 use xmpp_node_api::admin::Group;
 use xmpp_node_api::status::NodeStatus;
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::say;
 
 use crate::terminal::inline;
 

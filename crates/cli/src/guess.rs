@@ -8,7 +8,7 @@ use std::ffi::OsString;
 use std::path::Path;
 
 use clap::Command;
-use xmpp_node_client::nearest::is_typo;
+use xmpp_admin::nearest::is_typo;
 
 use crate::Failure;
 

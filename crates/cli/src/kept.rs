@@ -3,7 +3,7 @@
 //! A script may omit the option to withdraw the access, and would still succeed. Values that only
 //! restrict, such as the limits of a bridge or the accepted issuers of tokens, get no warning.
 
-use xmpp_node_client::progress::say;
+use xmpp_admin::progress::say;
 
 use crate::terminal::inline;
 

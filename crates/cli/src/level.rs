@@ -3,8 +3,8 @@
 //! A node of the previous release would only report an unknown field, and a command of several
 //! requests would stop halfway.
 
+use xmpp_admin::connection::AdminClient;
 use xmpp_core::router::Level;
-use xmpp_node_client::admin::AdminClient;
 
 use crate::Failure;
 

@@ -51,7 +51,7 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use clap::Parser;
-use xmpp_node_client::arguments;
+use xmpp_admin::arguments;
 
 pub use self::commands::Cli;
 pub use self::commands::import::bridge_list;

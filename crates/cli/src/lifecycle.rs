@@ -2,12 +2,12 @@
 //!
 //! systemd runs the node where its unit is installed; elsewhere the node is a background process.
 
+use xmpp_admin::connection::{AdminClient, ClientError, Endpoint};
+use xmpp_admin::progress::with_wait_notice;
 use xmpp_base::security::tls::authorities;
 use xmpp_node::node::settings::Settings;
 use xmpp_node_api::admin::{ErrorCode, Request};
 use xmpp_node_api::status::NodeRole;
-use xmpp_node_client::admin::{AdminClient, ClientError, Endpoint};
-use xmpp_node_client::progress::with_wait_notice;
 
 use crate::Failure;
 use crate::home::bridge_file::BridgeFile;

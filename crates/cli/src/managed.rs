@@ -4,10 +4,10 @@
 //! would undo it.
 
 use super::Failure;
+use xmpp_admin::connection::ClientError;
 use xmpp_doctor::{Fix, Platform};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::shell::word;
-use xmpp_node_client::admin::ClientError;
 
 /// Refuses a command if this field of the resource replaces it.
 pub(super) fn refuse(field: &str) -> Result<(), Failure> {

@@ -9,12 +9,12 @@ pub(crate) mod ports;
 use std::net::{IpAddr, SocketAddr};
 
 use clap::Args;
+use xmpp_admin::connection::{AdminClient, ClientError};
 use xmpp_base::security::tls::authorities::{
     Authorities, DOMAIN_NODE, INTERNAL_CA, INTERNAL_NODE, NodeKey,
 };
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::config::validate_name;
-use xmpp_node_client::admin::{AdminClient, ClientError};
 
 use crate::home::cluster_file::{ClusterFile, Unfinished};
 use crate::home::node_file::NodeFile;

@@ -5,10 +5,10 @@ use std::process::ExitCode;
 
 use clap::ValueEnum;
 use serde::Serialize;
+use xmpp_admin::connection::{AdminClient, ClientError};
 use xmpp_doctor::Platform;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request};
 use xmpp_node_api::wire_text::ERROR_PREFIX;
-use xmpp_node_client::admin::{AdminClient, ClientError};
 
 use crate::{access, fixes, guess, terminal};
 

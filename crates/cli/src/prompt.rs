@@ -10,11 +10,11 @@ use std::sync::mpsc;
 
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 use tokio::signal::unix::{SignalKind, signal};
+use xmpp_admin::progress::say;
 use xmpp_files::secret::Interpretations;
 use xmpp_files::text::{self, TextError};
 use xmpp_files::{bounded, pem};
 use xmpp_node_api::admin::{MAX_CA_BYTES, Secret};
-use xmpp_node_client::progress::say;
 use zeroize::Zeroizing;
 
 use super::Failure;

@@ -10,8 +10,8 @@ use xmpp_node_api::address::HostPort;
 
 use super::Failure;
 use super::home::Home;
+use xmpp_admin::connection::{AdminClient, Endpoint};
 use xmpp_base::security::tls::{PeerFiles, TlsClient, Trust};
-use xmpp_node_client::admin::{AdminClient, Endpoint};
 
 /// Options that name the node. Without them it is the node in the usual directory.
 #[derive(Debug, Args)]

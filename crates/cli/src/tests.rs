@@ -14,9 +14,9 @@ use xmpp_node_api::status::{Attachment, ConnectionStatus, NodeRole};
 use xmpp_node_api::time::Timestamp;
 
 use super::*;
+use xmpp_admin::text;
 use xmpp_node::admin::test_control::{TestControl, status};
 use xmpp_node::admin::{listen, serve_socket};
-use xmpp_node_client::text;
 
 /// A node's state directory with a live socket in it.
 pub(crate) async fn node() -> (TempDir, Arc<TestControl>) {

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use xmpp_net::secret::new_secret;
 use xmpp_node_api::admin::{
     Affiliations, Chat, GroupChange, Request, Response, RoomSettings, Upload,
 };
-use xmpp_node_client::secret::new_secret;
 
 use super::cluster::Cluster;
 use super::error::DemoError;

@@ -27,7 +27,7 @@ use super::process::Process;
 use super::settled::role_text;
 use super::site::{DOMAIN, Ports, Site, check_free};
 use parking_lot::Mutex;
-use xmpp_node_client::admin::{AdminClient, ClientError, Endpoint};
+use xmpp_admin::connection::{AdminClient, ClientError, Endpoint};
 
 /// Describes the cluster to set up.
 #[derive(Clone)]

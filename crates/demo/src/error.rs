@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::ExitStatus;
 
-use xmpp_node_client::admin::ClientError;
+use xmpp_admin::connection::ClientError;
 
 /// Why a demo failed.
 #[derive(Debug, thiserror::Error)]

@@ -11,7 +11,7 @@ use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
-use xmpp_node_client::issue::{Authority, Pair};
+use xmpp_net::issue::{Authority, Pair};
 
 use super::error::DemoError;
 use xmpp_base::security::tls::{PeerFiles, PeerIdentity, Role, Trust};

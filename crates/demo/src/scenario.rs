@@ -20,7 +20,7 @@ use super::report::Report;
 use super::settled::{leader, settled};
 use super::traffic::{Run, explain};
 use super::view::View;
-use xmpp_node_client::text::cluster_status;
+use xmpp_admin::text::cluster_status;
 
 /// Options of a demo.
 #[derive(Clone)]

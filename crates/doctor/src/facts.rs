@@ -11,7 +11,7 @@ use xmpp_node_api::config::ValidationError;
 use xmpp_node_api::status::{FederatedName, NodeStatus, RelayStatus};
 use xmpp_node_api::time::Timestamp;
 
-pub use xmpp_node_client::certificate::Certificate;
+pub use xmpp_net::certificate::Certificate;
 
 /// All observed facts.
 #[derive(Clone, Debug, Default)]

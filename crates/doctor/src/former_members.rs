@@ -2,9 +2,9 @@
 //!
 //! The doctor reports them, and so does the command that disconnects the directory.
 
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{GroupDetails, MembershipSource, call};
 use xmpp_node_api::shell::word;
-use xmpp_node_client::admin::AdminClient;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};

@@ -25,4 +25,4 @@ mod wire;
 
 pub use code::Code;
 pub use finding::{Finding, Severity};
-pub use xmpp_node_client::fix::{self, Fix, Platform};
+pub use xmpp_admin::fix::{self, Fix, Platform};

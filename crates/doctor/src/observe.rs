@@ -25,12 +25,12 @@ use futures::future::join_all;
 use futures::stream;
 use rustls::{ClientConfig, RootCertStore};
 use tokio::time::{sleep, timeout};
+use xmpp_admin::connection::{AdminClient, Endpoint};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::call;
 use xmpp_node_api::config::ValidationError;
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::admin::{AdminClient, Endpoint};
 
 pub use self::files::{Files, roots_of};
 pub(crate) use self::probe_targets::{Target, addresses, https_name, listening, targets};

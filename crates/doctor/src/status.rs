@@ -76,7 +76,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
 }
 
 /// The rows about the check of the store, clocks and slow members, for `xmpp status` and the status
-/// page. [`xmpp_node_client::text`] cannot have them, because it must compile without these fields.
+/// page. [`xmpp_admin::text`] cannot have them, because it must compile without these fields.
 pub fn rows(status: &NodeStatus) -> Vec<(&'static str, String)> {
     let check = status.store.as_ref().and_then(|it| it.check);
     let check = check.map(|it| ("Store check", check_text(&it)));

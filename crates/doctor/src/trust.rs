@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::{CertificateError, Error, RootCertStore};
-use xmpp_node_client::tls::Shown;
+use xmpp_net::tls::Shown;
 
 use crate::facts::{Certificate, Distrust};
 

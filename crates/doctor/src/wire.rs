@@ -16,7 +16,7 @@ use xmpp_core::error::StreamCondition;
 use xmpp_core::framer::{Element, Frame, Framer, Limits, StreamHeader};
 use xmpp_core::ns;
 use xmpp_core::xml::stream_header;
-use xmpp_node_client::tls::{Judge, Shown, Verifier, provider};
+use xmpp_net::tls::{Judge, Shown, Verifier, provider};
 
 use crate::facts::Certificate;
 

@@ -27,7 +27,7 @@ use tokio_rustls::server::TlsStream;
 use xmpp_files::bounded;
 use xmpp_files::pem;
 use xmpp_files::watched::{Compare, WatchedFile};
-use xmpp_node_client::tls::provider;
+use xmpp_net::tls::provider;
 use zeroize::Zeroizing;
 
 use crate::server::Handshake;

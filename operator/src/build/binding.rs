@@ -10,8 +10,8 @@ use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::ObjectMeta;
 use kube::{Resource as _, ResourceExt as _};
+use xmpp_net::secret::new_secret;
 use xmpp_node_api::shell::word;
-use xmpp_node_client::secret::new_secret;
 
 use super::template::merge_metadata;
 use crate::api::Object;

@@ -1,7 +1,7 @@
 //! Detects the DNS domain of the Kubernetes cluster from the search list of the operator's pod.
 
 use tracing::{info, warn};
-use xmpp_node_client::dns::search_domains;
+use xmpp_net::dns::search_domains;
 
 /// *Reads.* The configured domain, or else the detected one, or else the default of Kubernetes.
 pub fn cluster_domain(configured: Option<String>) -> String {

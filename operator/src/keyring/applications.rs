@@ -10,8 +10,8 @@ use aws_lc_rs::rand::{SystemRandom, generate};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
+use xmpp_net::secret::new_secret;
 use xmpp_node_api::admin::{API_PATH, HOOK_PATH, Secret};
-use xmpp_node_client::secret::new_secret;
 
 use super::{Data, KeyError, secret, text};
 use crate::api::{Object, to_json};

@@ -2,7 +2,7 @@
 //! requests that only read.
 
 use jiff::Timestamp;
-use xmpp_node_client::identity::{PeerIdentity, Role};
+use xmpp_net::identity::{PeerIdentity, Role};
 
 use super::{Data, KeyError, Keyring, LEAF_DAYS, Secrets, pair_data, secret, text};
 use crate::api::Object;

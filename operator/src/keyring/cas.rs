@@ -169,7 +169,7 @@ mod tests {
     use super::*;
     use crate::build::tests::cluster;
     use crate::keyring::Data;
-    use xmpp_node_client::issue::Authority;
+    use xmpp_net::issue::Authority;
 
     fn asking() -> Cluster {
         let mut cluster = cluster("full");

@@ -1,15 +1,15 @@
 //! The operator's verdict on a certificate with its issuers, and operations on bundles of CAs.
 //!
-//! [`xmpp_node_client::chain`] finds the best path. This module words the result for conditions.
+//! [`xmpp_net::chain`] finds the best path. This module words the result for conditions.
 
 use crate::model::Problem;
 use jiff::{SignedDuration, Timestamp};
 use rustls::pki_types::CertificateDer;
 use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate};
 use xmpp_files::pem;
+use xmpp_net::certificate::Certificate;
+use xmpp_net::chain::{CertificatePath, Defect, Roots};
 use xmpp_node_api::time;
-use xmpp_node_client::certificate::Certificate;
-use xmpp_node_client::chain::{CertificatePath, Defect, Roots};
 
 /// The best path from a certificate towards a root.
 #[derive(Debug)]

@@ -1,7 +1,7 @@
 //! Which certificates the running members have loaded.
 
+use xmpp_net::issue::Facts;
 use xmpp_node_api::status::CertificateStatus;
-use xmpp_node_client::issue::Facts;
 
 use super::Data;
 use super::served::DOMAIN;

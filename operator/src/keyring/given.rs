@@ -13,9 +13,9 @@ use rustls::sign::CertifiedKey;
 use xmpp_files::pem;
 use xmpp_files::secret::Interpretations;
 use xmpp_files::text::TextError;
+use xmpp_net::issue::Facts;
+use xmpp_net::tls::{misplaced, misplaced_text};
 use xmpp_node_api::admin::{Certificate, Secret};
-use xmpp_node_client::issue::Facts;
-use xmpp_node_client::tls::{misplaced, misplaced_text};
 
 use super::{Data, Secrets, pem_text};
 use crate::model::Problem;
@@ -176,7 +176,7 @@ fn pair(data: &Data) -> Result<(), KeyPairError> {
     if let Some(position) = misplaced(&chain, &key) {
         return Err(KeyPairError::Misplaced(position));
     }
-    let provider = xmpp_node_client::tls::provider();
+    let provider = xmpp_net::tls::provider();
     match CertifiedKey::from_der(chain, key, &provider) {
         Ok(_) => Ok(()),
         Err(rustls::Error::InconsistentKeys(_)) => Err(KeyPairError::Mismatch),
@@ -196,7 +196,7 @@ pub fn is_other_ca(cluster: &Cluster, secrets: &Secrets, ca: &[u8], now: Timesta
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(pem::certificates(ca).unwrap_or_default());
     let now = UnixTime::since_unix_epoch(now.as_duration().unsigned_abs());
-    let algorithms = xmpp_node_client::tls::provider().signature_verification_algorithms;
+    let algorithms = xmpp_net::tls::provider().signature_verification_algorithms;
     let verdict = ParsedCertificate::try_from(leaf).and_then(|leaf| {
         verify_server_cert_signed_by_trust_anchor(&leaf, &roots, intermediates, now, algorithms.all)
     });

@@ -4,8 +4,8 @@
 //! certificates, and then drop the old CA. Each step waits until all have taken the one before.
 
 use jiff::{SignedDuration, Timestamp};
-use xmpp_node_client::identity::PeerIdentity;
-use xmpp_node_client::issue::Facts;
+use xmpp_net::identity::PeerIdentity;
+use xmpp_net::issue::Facts;
 
 use super::{Data, KeyError, Keyring, LEAF_DAYS, Secrets, chain, is_good, pair_data, text};
 use crate::model::cluster::Cluster;

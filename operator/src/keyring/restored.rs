@@ -11,8 +11,8 @@ use base64::engine::general_purpose::STANDARD;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use xmpp_net::issue::{Authority, Facts, Pair};
 use xmpp_node_api::admin::{Certificate, Secret};
-use xmpp_node_client::issue::{Authority, Facts, Pair};
 
 use super::{Data, KeyError, LEAF_DAYS, Secrets, is_good, pair_data, secret};
 use crate::api::{Object, to_json};

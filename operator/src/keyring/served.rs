@@ -5,7 +5,7 @@
 //! cluster has that CA. It has no role, so it opens no internal port.
 
 use jiff::{SignedDuration, Timestamp};
-use xmpp_node_client::issue::{Authority, Facts};
+use xmpp_net::issue::{Authority, Facts};
 
 use super::chain::{self, Chain};
 use super::{

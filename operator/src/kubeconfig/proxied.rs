@@ -20,7 +20,7 @@ use kube::{Client, Config};
 use tokio::time::timeout;
 use tower::retry::RetryLayer;
 use tower::{BoxError, Service, ServiceBuilder, ServiceExt as _, service_fn};
-use xmpp_node_client::proxy::Proxy;
+use xmpp_net::proxy::Proxy;
 
 pub(super) fn client(config: &Config, proxy: &Proxy) -> anyhow::Result<Client> {
     if !["http", "https", "socks5", "socks5h"].contains(&proxy.scheme()) {

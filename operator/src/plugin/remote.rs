@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use clap::Args;
-use xmpp_node_client::progress::say;
+use xmpp_admin::progress::say;
 
 use super::access::Access;
 use super::failure::Failure;

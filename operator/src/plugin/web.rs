@@ -14,7 +14,7 @@ use futures::stream::FuturesUnordered;
 use kube::ResourceExt as _;
 use serde::Serialize;
 use tokio::net::{TcpListener, TcpStream};
-use xmpp_node_client::progress::say;
+use xmpp_admin::progress::say;
 use xmpp_web::site::MAX_CONNECTIONS;
 
 use super::access::Access;

@@ -1,7 +1,7 @@
 //! Why a reconciliation failed, and which failures are mere races.
 
+use xmpp_admin::connection::ClientError;
 use xmpp_node_api::admin::ErrorCode;
-use xmpp_node_client::admin::ClientError;
 
 use crate::api::ApiError;
 use crate::keyring::KeyError;

@@ -34,7 +34,7 @@ pub(super) struct Remembered {
     /// Kinds of other programs of which the cluster has no object.
     pub(super) absent_integrations: BTreeSet<&'static str>,
     /// The internal CA that all members trusted last, with the operator's certificate of it.
-    pub(super) caller: Option<(String, xmpp_node_client::tls::Caller)>,
+    pub(super) caller: Option<(String, xmpp_net::tls::Caller)>,
     /// The version of `<cluster>-certificate` whose CAs all Secrets have.
     pub(super) published_trust: Option<String>,
     /// The planned steps that have failed.

@@ -53,7 +53,7 @@ impl ReconcileContext<'_> {
     pub(super) async fn request<C: Call>(&self, pod: &str, call: C) -> Result<C::Response> {
         let request = call.into();
         let response = self.ask(pod, &request).await?;
-        xmpp_node_client::admin::unpack(pod, response).map_err(|error| ReconcileError::Member {
+        xmpp_admin::connection::unpack(pod, response).map_err(|error| ReconcileError::Member {
             request: request.name(),
             pod: pod.to_owned(),
             error,

@@ -60,7 +60,7 @@ mod volumes;
 mod web;
 
 use serde_json::{Value, json};
-use xmpp_node_client::tls::install_provider;
+use xmpp_net::tls::install_provider;
 
 use self::server::Server;
 use super::*;

@@ -13,7 +13,7 @@ use std::time::Duration;
 use hickory_resolver::net::NetError;
 use hickory_resolver::proto::rr::{Name, RData, RecordType};
 use tokio::time::timeout;
-use xmpp_node_client::dns::{self, Resolver};
+use xmpp_net::dns::{self, Resolver};
 
 use crate::build::zone_lines;
 use crate::model::ExternalAddress;

@@ -16,7 +16,7 @@ pub(super) fn connector(ca: &Path) -> Result<TlsConnector> {
         roots.add(certificate?)?;
     }
 
-    let mut config = ClientConfig::builder_with_provider(xmpp_node_client::tls::provider())
+    let mut config = ClientConfig::builder_with_provider(xmpp_net::tls::provider())
         .with_safe_default_protocol_versions()?
         .with_root_certificates(roots)
         .with_no_client_auth();

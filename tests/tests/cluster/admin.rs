@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result, bail, ensure};
+use xmpp_admin::connection::{AdminClient, ClientError, Endpoint};
 use xmpp_base::security::tls::{PeerFiles, TlsClient};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{ErrorCode, Member, Request, Response};
 use xmpp_node_api::status::{MemberRole, NodeId, NodeRole};
-use xmpp_node_client::admin::{AdminClient, ClientError, Endpoint};
 use xmpp_tests::lab::{Lab, progress, until};
 
 /// A client of a node's admin port with these certificates.

@@ -5,9 +5,9 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use callbridge::{Bridge, Event, Failure};
 use tokio::time::{Instant, sleep, timeout};
+use xmpp_admin::text::cluster_status;
 use xmpp_core::error::StreamCondition;
 use xmpp_node_api::status::{BridgeState, NodeRole};
-use xmpp_node_client::text::cluster_status;
 use xmpp_tests::lab::{Lab, TIMEOUT, progress, until};
 
 const GRACE: Duration = Duration::from_secs(2);

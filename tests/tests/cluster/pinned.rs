@@ -5,9 +5,9 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
 use jiff::Timestamp;
+use xmpp_net::issue::Authority;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::config::Config;
-use xmpp_node_client::issue::Authority;
 use xmpp_tests::lab::{Lab, progress, until};
 
 const NODES: [&str; 3] = ["xmpp1", "xmpp2", "xmpp3"];

@@ -24,7 +24,7 @@ const SOURCES: [&str; 9] = [
     "crates/backup/src",
     "crates/base/src",
     "crates/cli/src",
-    "crates/client/src/text",
+    "crates/net/src/text",
     "crates/doctor/src",
     "crates/replication/src",
     "xmpp-node/src",

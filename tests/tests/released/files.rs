@@ -9,9 +9,9 @@ use anyhow::{Result, ensure};
 use callbridge::sidecar::{Sidecar, SidecarConfig};
 use callbridge::{Bridge, Config, Secret, Security, Servers};
 use tokio::time::timeout;
+use xmpp_admin::connection::{AdminClient, Endpoint};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{self, Request};
-use xmpp_node_client::admin::{AdminClient, Endpoint};
 
 use super::node::{TIMEOUT, soon};
 use super::site::{Node, Site};

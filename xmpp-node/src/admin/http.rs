@@ -37,7 +37,7 @@ pub use xmpp_node_api::admin::MAX_BODY_BYTES;
 pub const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Time for the answer. It is long, since a node that joins must catch up first.
-pub use xmpp_node_client::admin::REQUEST_TIMEOUT;
+pub use xmpp_admin::connection::REQUEST_TIMEOUT;
 
 /// The caller of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]

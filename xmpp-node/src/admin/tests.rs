@@ -18,7 +18,7 @@ use xmpp_node_api::status::{NodeId, NodeStatus};
 
 use super::test_control::{BACKUP, TestControl, status};
 use super::*;
-use xmpp_node_client::admin::{AdminClient, ClientError, Endpoint};
+use xmpp_admin::connection::{AdminClient, ClientError, Endpoint};
 
 struct OnSocket {
     dir: tempfile::TempDir,

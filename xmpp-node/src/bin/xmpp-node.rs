@@ -19,13 +19,13 @@ use clap::{CommandFactory, Parser, ValueEnum};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
+use xmpp_admin::connection::{AdminClient, Endpoint};
 use xmpp_base::runtime::config_file;
 use xmpp_base::security::tls::authorities::renew_before_start;
 use xmpp_node::node::copies::{self, Origin};
 use xmpp_node::node::settings::Settings;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::{TooOld, VERSION};
-use xmpp_node_client::admin::{AdminClient, Endpoint};
 use xmpp_replication::consensus::is_damage;
 use xmpp_replication::poison::supervision;
 

@@ -2,11 +2,11 @@
 
 use bytesize::ByteSize;
 use maud::{Html, html};
+use xmpp_admin::text::age;
 use xmpp_base::system::HashSet;
 use xmpp_core::router::Router;
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::text::age;
 use xmpp_web::page::when;
 
 use super::status::{connected_bridges, grouped};

@@ -21,7 +21,7 @@ use super::overview::{self, Figures};
 use super::picture;
 use super::traffic::Traffic;
 
-use xmpp_node_client::text::{age, milliseconds, store_text};
+use xmpp_admin::text::{age, milliseconds, store_text};
 
 /// The page.
 pub(super) fn main(

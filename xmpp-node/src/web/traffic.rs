@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use maud::{Html, html};
 use tokio::time::Instant;
+use xmpp_admin::text::age;
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::text::age;
 
 /// See the module documentation.
 #[derive(Debug, Default)]

@@ -3,7 +3,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use xmpp_node_client::fix::{Fix, Platform};
+use xmpp_admin::fix::{Fix, Platform};
 
 /// The resource that manages this node, such as `XmppCluster chat/xmpp`; empty without an operator.
 pub fn resource() -> String {

@@ -50,11 +50,11 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::TLS13;
 use rustls::{ClientConfig, ServerConfig};
 use xmpp_files::watched::WatchedFile;
+pub use xmpp_net::identity::{IdentityError, PeerIdentity, Role};
+use xmpp_net::tls::{NodeJudge, Verifier};
+pub use xmpp_net::tls::{install_provider, provider, unchecked_name};
 use xmpp_node_api::config::ValidationError;
 use xmpp_node_api::status::CertificateStatus;
-pub use xmpp_node_client::identity::{IdentityError, PeerIdentity, Role};
-use xmpp_node_client::tls::{NodeJudge, Verifier};
-pub use xmpp_node_client::tls::{install_provider, provider, unchecked_name};
 
 use self::client_certificates::ClientCertificates;
 pub use self::client_certificates::{addresses, is_valid_for, validity};
@@ -325,7 +325,7 @@ impl PeerTls {
             Trusted::Ca(roots) => Arc::new(Verifier(NodeJudge::new(Arc::clone(roots), node))),
             Trusted::Pinned(pins) => Arc::new(Verifier(PinVerifier::new(Arc::clone(pins), node))),
         };
-        xmpp_node_client::tls::client_config_of(verifier, key)
+        xmpp_net::tls::client_config_of(verifier, key)
     }
 }
 

@@ -3,9 +3,9 @@
 mod shown;
 
 use clap::{Args, Subcommand};
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{MessagePage, MessageSearch, Request, Secret, call};
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::admin::AdminClient;
 
 use crate::commands::user::details;
 use crate::confirm::{Erasure, InScripts, is_interactive};

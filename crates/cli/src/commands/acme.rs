@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use tokio::time::{Instant, sleep};
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::with_wait_notice;
 use xmpp_node_api::admin::{Acme, AcmeName, AcmeState, AcmeStatus, Request, call};
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::with_wait_notice;
 
 use crate::{Answer, Failure, Output, disjoint, done, managed, prompt, typed_name};
 

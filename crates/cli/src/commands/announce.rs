@@ -9,11 +9,11 @@ use aws_lc_rs::digest::{SHA256, digest};
 use clap::Args;
 use futures::{StreamExt as _, stream};
 use serde::Serialize;
+use xmpp_admin::connection::{AdminClient, ClientError};
+use xmpp_admin::nearest::instead;
+use xmpp_admin::progress::say;
 use xmpp_node_api::admin::{NewMessage, Only, Search, UserDetails, call};
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::admin::{AdminClient, ClientError};
-use xmpp_node_client::nearest::instead;
-use xmpp_node_client::progress::say;
 
 use crate::access::domain_of;
 use crate::commands::{app, group, user};

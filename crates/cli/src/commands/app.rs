@@ -7,12 +7,12 @@ mod shown;
 mod warnings;
 
 use clap::Subcommand;
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::nearest::instead;
 use xmpp_core::router::Level;
 use xmpp_doctor::Platform;
 use xmpp_node_api::admin::{Application, ApplicationState, Request, call};
 use xmpp_node_api::shell::word;
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::nearest::instead;
 
 use self::events::Events;
 pub(crate) use self::events::is_transient;
@@ -176,7 +176,7 @@ impl AppCommand {
                     done(client, output, &Request::RemoveApplication { name }, &text).await?;
                 links.report(application, true);
                 if shown::approves(application) {
-                    xmpp_node_client::progress::say(
+                    xmpp_admin::progress::say(
                         "Warning: its approval hook has ended, so messages now pass unchecked\n",
                     );
                 }

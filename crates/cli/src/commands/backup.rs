@@ -30,11 +30,11 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde::Serialize;
+use xmpp_admin::connection::ClientError;
 use xmpp_backup::age::{Identity, Key};
 use xmpp_backup::{BackupError, Head, Locked, Opened};
 use xmpp_node_api::admin::AdminError;
 use xmpp_node_api::shell::word;
-use xmpp_node_client::admin::ClientError;
 
 use self::address::{BackupAddress, Chosen, Source};
 use self::bucket::StoreOptions;

@@ -19,10 +19,10 @@ use crate::home::bridge_file::{self, BridgeFile};
 use crate::prompt::{self, first_reading, interpretations};
 use crate::target::Target;
 use crate::{Answer, Failure, Output, done, managed, typed_name};
+use xmpp_admin::connection::{AdminClient, ClientError, Obstacle};
+use xmpp_admin::nearest::instead;
+use xmpp_net::secret::new_secret;
 use xmpp_node_api::shell::word;
-use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle};
-use xmpp_node_client::nearest::instead;
-use xmpp_node_client::secret::new_secret;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum CallbridgeCommand {

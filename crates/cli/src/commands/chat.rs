@@ -8,12 +8,12 @@ use std::net::SocketAddr;
 
 use clap::Subcommand;
 use serde_json::json;
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::say;
 use xmpp_core::modules::upload::retention::{self, FOLLOW_ARCHIVE, FOREVER};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Chat, ErasureTarget, PubsubChange, Request, Upload, UploadState, call};
 use xmpp_node_api::status::NodeStatus;
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::say;
 
 use self::options::Options;
 pub(super) use self::options::{Setting, days};

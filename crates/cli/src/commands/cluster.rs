@@ -28,9 +28,9 @@ use crate::home::{Home, process};
 use crate::target::Target;
 use crate::{Answer, Failure, Output, done, lifecycle, managed};
 use data_encoding::HEXLOWER;
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::with_wait_notice;
-use xmpp_node_client::text::{self, peer_text};
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::with_wait_notice;
+use xmpp_admin::text::{self, peer_text};
 
 /// The longest wait for a removed node to notice its removal, which takes about a second.
 const NOTICE_TIMEOUT: Duration = Duration::from_secs(10);

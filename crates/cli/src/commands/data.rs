@@ -20,9 +20,9 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use tokio::time::{Instant, interval_at, sleep};
+use xmpp_admin::connection::{AdminClient, ClientError, Obstacle};
+use xmpp_admin::progress;
 use xmpp_node_api::admin::{Call, ErrorCode};
-use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle};
-use xmpp_node_client::progress;
 
 use self::export::ExportArguments;
 use self::import::ImportArguments;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use serde_json::json;
 use tokio::time::timeout;
+use xmpp_admin::progress::say;
 use xmpp_node_api::admin::call;
-use xmpp_node_client::progress::say;
 
 use crate::home::Home;
 use crate::lifecycle::{client, stop};

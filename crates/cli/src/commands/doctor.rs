@@ -10,6 +10,8 @@ use std::sync::Arc;
 
 use clap::Args;
 use rustls::ClientConfig;
+use xmpp_admin::connection::Endpoint;
+use xmpp_admin::progress::step;
 use xmpp_doctor::Platform;
 use xmpp_doctor::observe::{Files, Role, Scope, observe, roots_of};
 use xmpp_doctor::report::Report;
@@ -17,8 +19,6 @@ use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::call;
 use xmpp_node_api::config::{Config, validate_domain, validate_served_domain};
 use xmpp_node_api::dns_name;
-use xmpp_node_client::admin::Endpoint;
-use xmpp_node_client::progress::step;
 
 use crate::prompt::interpretations;
 use crate::target::Target;

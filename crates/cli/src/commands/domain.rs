@@ -13,15 +13,15 @@ use std::io::IsTerminal as _;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::nearest::instead;
+use xmpp_admin::progress::say;
 use xmpp_doctor::former_members;
 use xmpp_node_api::admin::{
     Certificate, Directory, Domain, DomainPart, DomainStatus, Done, Request, Secret, Settings, call,
 };
 use xmpp_node_api::config::validate_served_domain;
 use xmpp_node_api::shell::word;
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::nearest::instead;
-use xmpp_node_client::progress::say;
 
 use self::directory::DirectoryOptions;
 use self::first::FirstDomain;

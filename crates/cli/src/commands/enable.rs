@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use serde_json::json;
 use tokio::time::sleep;
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::say;
 use xmpp_node_api::status::reason;
 use xmpp_node_api::version::TooOld;
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::say;
 
 use super::cluster;
 use crate::home::bridge_file::{self, BridgeFile};

@@ -2,9 +2,9 @@
 //! period.
 
 use clap::{Args, Subcommand};
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::nearest::instead;
 use xmpp_node_api::admin::{ErasureTarget, MAX_ERASURE_TARGETS, PendingErasure, Request, call};
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::nearest::instead;
 
 use crate::commands::room;
 use crate::confirm::{Erasure, InScripts, current_settings};

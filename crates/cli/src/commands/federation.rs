@@ -10,14 +10,14 @@ use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use xmpp_admin::connection::{AdminClient, ClientError};
+use xmpp_admin::nearest::instead;
+use xmpp_admin::progress::say;
 use xmpp_doctor::Severity;
 use xmpp_node_api::admin::{
     FederationChange, FederationState, MAX_BLOCKED_PER_REQUEST, Request, call,
 };
 use xmpp_node_api::shell::word;
-use xmpp_node_client::admin::{AdminClient, ClientError};
-use xmpp_node_client::nearest::instead;
-use xmpp_node_client::progress::say;
 
 use self::options::Options;
 use self::shown::Shown;

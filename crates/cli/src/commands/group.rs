@@ -5,10 +5,10 @@ pub(crate) mod names;
 use std::fmt::Write as _;
 
 use clap::{Args, Subcommand};
+use xmpp_admin::connection::{AdminClient, ClientError};
 use xmpp_node_api::admin::{
     ErrorCode, Group, GroupChange, GroupDetails, GroupMember, Request, call,
 };
-use xmpp_node_client::admin::{AdminClient, ClientError};
 
 use crate::access::{self, abridged};
 use crate::terminal::inline;

@@ -8,20 +8,20 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde::Serialize;
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::say;
 use xmpp_base::runtime::cgroup;
 use xmpp_base::security::tls::authorities::{Authorities, DOMAIN_CA, NodeKey};
 use xmpp_base::security::tls::{self, ComponentFiles};
 use xmpp_core::modules::sizing::Size;
 use xmpp_doctor::records::https_host;
+use xmpp_net::issue::Facts;
+use xmpp_net::secret::new_secret;
 use xmpp_node::node::settings::PASSWORDS;
 use xmpp_node_api::admin::{
     AcmeStatus, Certificate, Chat, Domain, Invitation, Invite, Request, Secret, Upload, WebRole,
 };
 use xmpp_node_api::config::validate_served_domain;
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::issue::Facts;
-use xmpp_node_client::progress::say;
-use xmpp_node_client::secret::new_secret;
 use xmpp_web::{Role, passwords};
 
 use crate::commands::restore::begun;

@@ -1,9 +1,9 @@
 //! `xmpp invite` makes an invitation for further hosts, or revokes all invitations.
 
 use clap::Args;
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{Invitation, Invite, call};
 use xmpp_node_api::time::parse_duration;
-use xmpp_node_client::admin::AdminClient;
 
 use crate::{Answer, Failure, Output};
 

@@ -7,10 +7,10 @@ mod shown;
 use std::net::IpAddr;
 
 use clap::Subcommand;
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{
     ErasureTarget, JitsiDetails, JitsiFeatures, JitsiStatus, Request, call,
 };
-use xmpp_node_client::admin::AdminClient;
 
 use crate::commands::room;
 use crate::confirm::{Erasure, InScripts};

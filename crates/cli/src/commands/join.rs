@@ -8,6 +8,8 @@ use std::time::Duration;
 use clap::Args;
 use serde::Serialize;
 use tokio::time::sleep;
+use xmpp_admin::connection::{AdminClient, ClientError};
+use xmpp_admin::progress::{say, with_wait_notice};
 use xmpp_base::security::tls::authorities::{Authorities, NodeKey};
 use xmpp_base::security::tls::invitation::enrolment::EnrolmentError;
 use xmpp_base::security::tls::invitation::{Invitation, Malformed};
@@ -15,8 +17,6 @@ use xmpp_node::node::settings::PASSWORDS;
 use xmpp_node_api::admin::{Request, Secret};
 use xmpp_node_api::config::validate_served_domain;
 use xmpp_node_api::status::MemberRole;
-use xmpp_node_client::admin::{AdminClient, ClientError};
-use xmpp_node_client::progress::{say, with_wait_notice};
 use xmpp_web::passwords::write_private;
 
 use crate::commands::cluster::catching_up::{note, until_complete, with_progress};

@@ -12,7 +12,7 @@ use crate::home::{Home, process};
 use crate::managed;
 use crate::target::Target;
 use crate::{Answer, Failure, Output, lifecycle};
-use xmpp_node_client::admin::ClientError;
+use xmpp_admin::connection::ClientError;
 
 /// The settings.
 #[derive(Debug, Serialize)]

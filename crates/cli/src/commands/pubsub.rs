@@ -4,9 +4,9 @@ mod options;
 mod shown;
 
 use clap::{Args, Subcommand};
+use xmpp_admin::connection::{AdminClient, ClientError};
+use xmpp_admin::progress::say;
 use xmpp_node_api::admin::{ErrorCode, NewItem, Pubsub, PubsubNodeDetails, Request, Secret, call};
-use xmpp_node_client::admin::{AdminClient, ClientError};
-use xmpp_node_client::progress::say;
 
 use self::options::Options;
 use crate::confirm::is_interactive;

@@ -1,8 +1,8 @@
 //! `xmpp reload` makes a node read its certificates again, and says which changed settings need a
 //! restart or have no effect.
 
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{Reloaded, Request, Response};
-use xmpp_node_client::admin::AdminClient;
 
 use crate::{Answer, Failure, Output, managed};
 

@@ -6,12 +6,12 @@ use std::time::Duration;
 use clap::Args;
 use serde_json::{Map, Value};
 use tokio::time::{sleep, timeout};
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::{step, with_wait_notice};
 use xmpp_doctor::Platform;
 use xmpp_node_api::backup::RestoreDatabase;
 use xmpp_node_api::config::validate_cluster_id;
 use xmpp_node_api::status::{NodeRole, StoreBackend};
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::{step, with_wait_notice};
 
 use crate::commands::backup::accounts::Usable;
 use crate::commands::backup::address::Source;

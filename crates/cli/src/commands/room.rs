@@ -8,10 +8,10 @@ mod service;
 mod shown;
 
 use clap::Subcommand;
+use xmpp_admin::connection::AdminClient;
 use xmpp_core::modules::muc::Switch;
 use xmpp_core::router::Leveled;
 use xmpp_node_api::admin::{ErasureTarget, MAX_PAGE, Request, RoomSettings, Rooms, Search, call};
-use xmpp_node_client::admin::AdminClient;
 
 use self::change::Change;
 use self::review::Review;

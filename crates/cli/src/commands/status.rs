@@ -1,9 +1,9 @@
 //! `xmpp status` prints the status of one node.
 
+use xmpp_admin::connection::{AdminClient, ClientError};
+use xmpp_admin::text;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::status::NodeStatus;
-use xmpp_node_client::admin::{AdminClient, ClientError};
-use xmpp_node_client::text;
 
 use crate::{Answer, Failure, Output};
 

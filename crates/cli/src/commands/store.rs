@@ -9,12 +9,12 @@ use std::time::{Duration, Instant};
 use bytesize::ByteSize;
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::json;
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::step;
+use xmpp_admin::text::store_text;
 use xmpp_doctor::status::check_text;
 use xmpp_node_api::admin::{Request, Storage, call};
 use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::step;
-use xmpp_node_client::text::store_text;
 
 use crate::commands::chat::require_level;
 use crate::confirm::current_settings;

@@ -17,6 +17,8 @@ use http_body_util::{BodyExt as _, Empty, Limited};
 use hyper_util::rt::TokioIo;
 use serde::Serialize;
 use tokio::time::timeout;
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::{say, step};
 use xmpp_doctor::Platform;
 use xmpp_doctor::archive::new_file;
 use xmpp_doctor::status::findings;
@@ -26,8 +28,6 @@ use xmpp_node_api::config::Config;
 use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::{say, step};
 
 use self::contents::{BridgeFacts, Bundle, MAX_PART, certificates, facts, log};
 use crate::home::systemd::Unit;

@@ -9,10 +9,10 @@ use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
+use xmpp_admin::connection::AdminClient;
 use xmpp_core::jid::Jid;
 use xmpp_node_api::admin::{Request, Secret};
 use xmpp_node_api::dns_name;
-use xmpp_node_client::admin::AdminClient;
 
 mod groups;
 mod holdings;
@@ -37,8 +37,8 @@ use self::revoke_device::RevokeDevice;
 use self::test_push::TestPush;
 use crate::prompt::{first_reading, unseen};
 use crate::{Answer, Failure, Output, done};
+use xmpp_admin::nearest::instead;
 use xmpp_node_api::shell::word;
-use xmpp_node_client::nearest::instead;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum UserCommand {

@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{Bridge, BridgeLimits, BridgeSecret, KnownBridge, Request, Secret};
-use xmpp_node_client::admin::AdminClient;
 
 use super::node_file::NodeFile;
 use super::{Home, damaged};

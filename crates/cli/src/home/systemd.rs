@@ -6,8 +6,8 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use xmpp_admin::progress::say;
 use xmpp_node_api::shell::word;
-use xmpp_node_client::progress::say;
 
 use super::Home;
 use super::node_file::NodeFile;

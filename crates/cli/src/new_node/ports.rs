@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 
-use xmpp_node_client::progress::say;
+use xmpp_admin::progress::say;
 
 use crate::Failure;
 use crate::home::{Home, interfaces};

@@ -1,7 +1,7 @@
 //! Checks whether other software accepts a certificate with its bundle. Every fault comes with a
 //! fix.
 //!
-//! [`xmpp_node_client::chain`] finds the best path to a root of the bundle. This module checks each
+//! [`xmpp_net::chain`] finds the best path to a root of the bundle. This module checks each
 //! certificate on it, so that it can name the faulty one. If it finds nothing, webpki checks the
 //! rest: path lengths, name constraints, weak keys.
 //!
@@ -17,8 +17,8 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, RootCertStore};
 use serde::Serialize;
+use xmpp_net::chain::{CertificatePath, Roots};
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::chain::{CertificatePath, Roots};
 
 use self::entry::ChainEntry;
 use super::facts::{CertificateFacts, Validity};

@@ -11,8 +11,8 @@ use x509_parser::extensions::{GeneralName, ParsedExtension, SubjectAlternativeNa
 use x509_parser::prelude::{FromDer as _, X509Certificate};
 use x509_parser::public_key::PublicKey;
 use x509_parser::x509::SubjectPublicKeyInfo;
+use xmpp_net::certificate::Certificate;
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::certificate::Certificate;
 
 use xmpp_base::security::tls::fingerprint;
 use xmpp_base::security::tls::provider;

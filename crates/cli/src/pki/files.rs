@@ -8,9 +8,9 @@ use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use xmpp_admin::progress::say;
 use xmpp_files::bounded::{self, MAX_BYTES, ReadError};
 use xmpp_files::pem::{Blocks, Wanted};
-use xmpp_node_client::progress::say;
 
 use crate::{Failure, give};
 

@@ -3,7 +3,7 @@
 
 use clap::Args;
 use serde::Serialize;
-use xmpp_node_client::tls::misplaced_text;
+use xmpp_net::tls::misplaced_text;
 
 use super::facts::{certificate, public_half, request};
 use super::files::{Contents, Dir};

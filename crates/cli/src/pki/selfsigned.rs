@@ -8,7 +8,7 @@ use std::io::Write as _;
 use clap::Args;
 use jiff::Timestamp;
 use rcgen::{ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose};
-use xmpp_node_client::issue::set_validity;
+use xmpp_net::issue::set_validity;
 
 use super::attributes::{Attribute, Template};
 use super::csr::{Written, local};

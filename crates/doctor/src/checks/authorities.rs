@@ -5,7 +5,7 @@
 //! clients are compared separately: only clients get the certificate of a domain, which may be from
 //! a public CA.
 
-use xmpp_node_client::chain::{CertificatePath, Roots};
+use xmpp_net::chain::{CertificatePath, Roots};
 
 use super::certificates::shown;
 use super::clocks;

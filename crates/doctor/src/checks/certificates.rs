@@ -1,11 +1,11 @@
 //! Checks certificates in files and at ports: keys, names, dates, chains, and differences between
 //! nodes.
 
+use xmpp_net::chain::{CertificatePath, Roots};
+use xmpp_net::tls::MISPLACED;
 use xmpp_node_api::config::ValidationError;
 use xmpp_node_api::shell::word;
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::chain::{CertificatePath, Roots};
-use xmpp_node_client::tls::MISPLACED;
 
 use super::clocks;
 use crate::code::Code;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use tokio::time::timeout;
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{GroupDetails, TryDirectory, call};
-use xmpp_node_client::admin::AdminClient;
 
 use super::{STATUS_TIMEOUT, Scope};
 use crate::facts::{Facts, TriedDirectory};

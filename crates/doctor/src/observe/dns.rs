@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use hickory_resolver::proto::rr::{Name, RData, Record, RecordType};
 use tokio::time::timeout;
-use xmpp_node_client::dns::{self, resolver};
+use xmpp_net::dns::{self, resolver};
 
 use crate::facts::{Found, Host, Lookup, Resolver, SERVER_LABELS, Service, Srv};
 

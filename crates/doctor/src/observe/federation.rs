@@ -8,8 +8,8 @@ use std::time::Duration;
 use futures::future::join_all;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{FederationTrial, call};
-use xmpp_node_client::admin::AdminClient;
 
 use super::{MAX_PORTS_AT_ONCE, Scope, dns};
 use crate::facts::{Facts, Federation, Found};

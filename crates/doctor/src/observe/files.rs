@@ -9,7 +9,7 @@ use rustls::sign::CertifiedKey;
 use rustls::{Error, InconsistentKeys, RootCertStore};
 use xmpp_files::bounded::{self, MAX_BYTES};
 use xmpp_files::pem;
-use xmpp_node_client::tls::{misplaced, misplaced_text, provider};
+use xmpp_net::tls::{misplaced, misplaced_text, provider};
 
 use crate::facts::{Certificate, KeyFiles};
 use crate::trust;

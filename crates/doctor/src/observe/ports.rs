@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use xmpp_core::error::StreamCondition;
 use xmpp_core::ns;
 use xmpp_core::xml::element;
-use xmpp_node_client::tls::unchecked_name;
+use xmpp_net::tls::unchecked_name;
 
 use crate::facts::{Certificate, Reach, Service};
 use crate::trust;

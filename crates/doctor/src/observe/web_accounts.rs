@@ -2,8 +2,8 @@
 
 use futures::future::join_all;
 use tokio::time::timeout;
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{WebAccount, call};
-use xmpp_node_client::admin::AdminClient;
 
 use super::{STATUS_TIMEOUT, Scope};
 use crate::facts::Facts;

@@ -1,7 +1,7 @@
 //! Findings about resources that are nearly full, or will be within weeks.
 
+use xmpp_admin::text::capacity_text;
 use xmpp_node_api::status::{Capacity, NodeStatus, Pressure, Resource};
-use xmpp_node_client::text::capacity_text;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity, node_object};

@@ -1,8 +1,8 @@
 //! Findings about the clocks that the members report to each other. Unlike a comparison with this
 //! machine's clock, they need the status of only one member.
 
+use xmpp_admin::text::age;
 use xmpp_node_api::status::{ExpiryHold, HoldCause, MemberClock, NodeStatus};
-use xmpp_node_client::text::age;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity, node_object};

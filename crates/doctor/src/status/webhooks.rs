@@ -1,10 +1,10 @@
 //! The findings about webhooks whose receivers do not accept their events.
 
+use xmpp_admin::text::age;
 use xmpp_node_api::admin::WebhookStatus;
 use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::text::age;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};

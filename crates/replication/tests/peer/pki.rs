@@ -42,7 +42,7 @@ impl Authority {
             .add(self.certificate.clone())
             .expect("a CA certificate");
         let roots = Arc::new(roots);
-        let provider = xmpp_node_client::tls::provider();
+        let provider = xmpp_net::tls::provider();
         let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone())
             .build()
             .expect("a verifier");

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rustls::{ClientConfig, RootCertStore, SupportedProtocolVersion};
 use tokio_postgres_rustls::MakeRustlsConnect;
-use xmpp_node_client::tls::{ThirdPartyVerifier, provider};
+use xmpp_net::tls::{ThirdPartyVerifier, provider};
 
 /// What the URL says about TLS.
 pub(super) struct Wanted {

@@ -4,7 +4,7 @@ use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, GeneralSubtree, IsCa,
     Issuer, KeyPair, NameConstraints,
 };
-use xmpp_node_client::issue::set_validity;
+use xmpp_net::issue::set_validity;
 
 use super::*;
 use crate::keyring::tests::{later, now};

@@ -9,7 +9,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde_json::{Map, Value};
 use tokio::time::{Instant, sleep};
-use xmpp_node_client::progress::with_wait_notice;
+use xmpp_admin::progress::with_wait_notice;
 
 use crate::api::{Object, to_json};
 use crate::backup::listing::{self, Backup, Location, TIMEOUT_SECONDS};

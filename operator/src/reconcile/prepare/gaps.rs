@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use serde_json::json;
 use tracing::warn;
-use xmpp_node_client::issue::Facts;
+use xmpp_net::issue::Facts;
 
 use crate::api::Object;
 use crate::crd::{ACCEPT_PRUNED, Gap, NEWER_FIELDS, XmppCluster, accepts_pruned, newer_fields};

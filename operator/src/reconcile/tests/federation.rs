@@ -4,8 +4,8 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
+use xmpp_net::issue::Facts;
 use xmpp_node_api::admin::{Federation, FederationMode};
-use xmpp_node_client::issue::Facts;
 
 use super::domains::{requests, started};
 use super::member::Member;

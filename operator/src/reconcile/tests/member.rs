@@ -57,7 +57,7 @@ pub(super) async fn start(server: &Server, ip: &str) -> Member {
     };
     let chain = CertificateDer::pem_slice_iter(&pem("xmpp-0.crt")).collect::<Result<_, _>>();
     let key = PrivateKeyDer::from_pem_slice(&pem("xmpp-0.key")).expect("a key");
-    let config = ServerConfig::builder_with_provider(xmpp_node_client::tls::provider())
+    let config = ServerConfig::builder_with_provider(xmpp_net::tls::provider())
         .with_safe_default_protocol_versions()
         .expect("versions")
         .with_no_client_auth()
@@ -95,7 +95,7 @@ impl Handshake<TcpStream, SocketAddr> for Tls {
 fn load_certificate(server: &Server, status: &mut Value) {
     let secret = server.get("secrets", "xmpp-certificate");
     let pem = STANDARD.decode(secret["data"]["tls.crt"].as_str().unwrap_or_default());
-    if let Some(facts) = xmpp_node_client::issue::Facts::read(pem.expect("base64")) {
+    if let Some(facts) = xmpp_net::issue::Facts::read(pem.expect("base64")) {
         status["certificate"]["serial"] = facts.serial.into();
         status["certificate"]["not_after"] = facts.not_after.to_string().into();
     }

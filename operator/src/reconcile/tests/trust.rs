@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use xmpp_node_client::issue::{Authority, Pair};
+use xmpp_net::issue::{Authority, Pair};
 
 use super::*;
 

@@ -2,8 +2,8 @@
 
 use jiff::Timestamp;
 use tracing::info;
+use xmpp_admin::connection::ClientError;
 use xmpp_node_api::admin::{ErrorCode, Member, Request, Response, call};
-use xmpp_node_client::admin::ClientError;
 
 use super::backups::is_restored;
 use crate::api::NewEvent;

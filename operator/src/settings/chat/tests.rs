@@ -1,7 +1,7 @@
 //! `spec.chat` with its Secrets, and the requests, objects or problems that come of it.
 
 use serde_json::{Value, json};
-use xmpp_node_client::issue::Authority;
+use xmpp_net::issue::Authority;
 
 use super::*;
 use crate::build::integrations;

@@ -1,9 +1,9 @@
 //! Entries of the spec with their Secrets, and the requests or problems that come of them.
 
 use serde_json::{Value, json};
+use xmpp_net::issue::Authority;
 use xmpp_node_api::admin::Secret;
 use xmpp_node_api::admin::{Jitsi, JitsiLogin, JitsiStatus, RelayLogin, Videobridge};
-use xmpp_node_client::issue::Authority;
 
 use super::*;
 use crate::build::tests::cluster;

@@ -54,7 +54,7 @@ pub async fn serve(arguments: &[String]) -> Result<()> {
     let [tls, plain, certificate, key, ca, link @ ..] = arguments else {
         bail!("a relay needs two addresses, a certificate, its key and its CA");
     };
-    let config = ServerConfig::builder_with_provider(xmpp_node_client::tls::provider())
+    let config = ServerConfig::builder_with_provider(xmpp_net::tls::provider())
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()
         .with_single_cert(
@@ -74,7 +74,7 @@ pub async fn serve(arguments: &[String]) -> Result<()> {
         Some(link) => {
             let mut roots = RootCertStore::empty();
             roots.add(CertificateDer::from_pem_file(ca)?)?;
-            let config = ClientConfig::builder_with_provider(xmpp_node_client::tls::provider())
+            let config = ClientConfig::builder_with_provider(xmpp_net::tls::provider())
                 .with_safe_default_protocol_versions()?
                 .with_root_certificates(roots)
                 .with_no_client_auth();

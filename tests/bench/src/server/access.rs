@@ -65,7 +65,7 @@ impl Server {
     /// An HTTPS client of a node, and the beginning of its URLs. Numbers beyond the last node begin
     /// again with the first.
     pub(crate) fn https(&self, node: usize) -> Result<(reqwest::Client, String)> {
-        xmpp_node_client::tls::install_provider();
+        xmpp_net::tls::install_provider();
         // Each server has its HTTPS port in place of that for bridges without TLS.
         let address = self.nodes[node % self.nodes.len()].plain;
         let ca = Certificate::from_pem(&std::fs::read(self.ca())?)?;

@@ -3,8 +3,8 @@
 use anyhow::{Result, ensure};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::net::UnixListener;
+use xmpp_admin::connection::{AdminClient, Endpoint};
 use xmpp_node_api::version;
-use xmpp_node_client::admin::{AdminClient, Endpoint};
 
 #[tokio::test]
 async fn the_client_sends_the_header() -> Result<()> {

@@ -2,6 +2,7 @@
 
 use aws_lc_rs::hmac;
 use data_encoding::HEXLOWER;
+use xmpp_admin::nearest::instead;
 use xmpp_base::runtime::managed;
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::jid::Jid;
@@ -11,12 +12,11 @@ use xmpp_core::modules::applications::{
 use xmpp_core::modules::events::{self, Feed};
 use xmpp_core::modules::invitations;
 use xmpp_core::router::{Added, ConfigureError, Level, Router};
+use xmpp_net::secret::new_secret;
 use xmpp_node_api::admin::{
     self, AdminError, ApplicationSecrets, ApplicationState, ErrorCode, MAX_KEPT_TOKENS,
     RestoredSecrets, Secret,
 };
-use xmpp_node_client::nearest::instead;
-use xmpp_node_client::secret::new_secret;
 
 use super::erasure::require_in_service;
 use super::rooms::normalised;

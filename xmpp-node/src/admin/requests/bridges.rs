@@ -2,13 +2,13 @@
 
 use secrecy::ExposeSecret as _;
 use subtle::ConstantTimeEq as _;
+use xmpp_admin::nearest::instead;
 use xmpp_base::runtime::managed;
 use xmpp_core::modules::gateways::{self, is_gateway};
 use xmpp_core::router::{self, Command, ConfigureError};
+use xmpp_net::secret::new_secret;
 use xmpp_node_api::admin::{AdminError, Bridge, BridgeLimits, BridgeSecret, ErrorCode, Secret};
 use xmpp_node_api::config::validate_domain;
-use xmpp_node_client::nearest::instead;
-use xmpp_node_client::secret::new_secret;
 
 use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};

@@ -1,6 +1,7 @@
 //! Requests about the domains of users. Any member fulfils them.
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use xmpp_admin::nearest::instead;
 use xmpp_base::runtime::managed;
 use xmpp_base::system;
 use xmpp_core::modules::{jitsi, pubsub};
@@ -8,7 +9,6 @@ use xmpp_core::router::{Command, ConfigureError, Level, MAX_DOMAINS, Router};
 use xmpp_node_api::admin::{
     AdminError, Directory, Domain, DomainPart, DomainRemoval, ErrorCode, Oidc,
 };
-use xmpp_node_client::nearest::instead;
 
 use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};

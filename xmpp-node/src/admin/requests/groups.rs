@@ -5,6 +5,7 @@ mod effects;
 pub(super) mod sources;
 pub(super) mod warnings;
 
+use xmpp_admin::nearest::instead;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::shared_roster::{self, MAX_MEMBERS};
 use xmpp_core::modules::{groups, reach};
@@ -12,7 +13,6 @@ use xmpp_core::router::Router;
 use xmpp_node_api::admin::{
     AdminError, ErrorCode, Group, GroupDetails, GroupDirectory, GroupMember, GroupRoom,
 };
-use xmpp_node_client::nearest::instead;
 
 use self::sources::{Authority, group_authority};
 use super::state::Reader;

@@ -12,11 +12,11 @@ use xmpp_base::security::tls::authorities::Authorities;
 use xmpp_base::security::tls::invitation::enrolment::{Enrolled, Request};
 use xmpp_base::security::tls::invitation::{Invitation, InvitationError};
 use xmpp_base::system::{self, spawn_blocking};
+use xmpp_net::secret::new_secret;
 use xmpp_node_api::admin::{self, AdminError, ErrorCode, Invite, Secret};
 use xmpp_node_api::config::validate_name;
 use xmpp_node_api::status::PeerStatus;
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::secret::new_secret;
 use xmpp_replication::consensus::Consensus;
 use xmpp_replication::peer::Peers;
 

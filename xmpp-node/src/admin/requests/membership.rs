@@ -1,11 +1,11 @@
 //! Requests about this node's membership in a cluster, and the words for failures of consensus.
 
+use xmpp_admin::nearest::instead;
 use xmpp_base::runtime::managed;
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::router::ConfigureError;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{AdminError, ErrorCode, KnownBridge, Member as Named};
-use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::{Consensus, ConsensusError};
 
 use crate::node::Node;

@@ -6,6 +6,7 @@ pub(super) mod privacy;
 pub(super) mod services;
 pub(super) mod takeover;
 
+use xmpp_admin::nearest::instead;
 use xmpp_base::security::sealing;
 use xmpp_base::system;
 use xmpp_core::jid::{BareJid, Jid};
@@ -17,7 +18,6 @@ use xmpp_node_api::admin::{
     Rooms, Search,
 };
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::nearest::instead;
 use xmpp_transfer::rooms::show_switches;
 
 use self::services::unknown_room_service;

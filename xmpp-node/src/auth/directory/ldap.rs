@@ -35,9 +35,9 @@ use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::debug;
 use xmpp_core::scram::Password;
+use xmpp_net::tls::ThirdPartyVerifier;
 use xmpp_node_api::admin::{self, DirectoryFault, DirectoryReport, LdapTls};
 use xmpp_node_api::config::ValidationError;
-use xmpp_node_client::tls::ThirdPartyVerifier;
 
 use self::binds::Binds;
 use self::names::UserFilter;
@@ -79,7 +79,7 @@ impl Ldap {
             roots.add_parsable_certificates(certificates.clone());
             let verifier = ThirdPartyVerifier::new(Some(roots), certificates, true);
             connection = connection.set_config(Arc::new(
-                ClientConfig::builder_with_provider(xmpp_node_client::tls::provider())
+                ClientConfig::builder_with_provider(xmpp_net::tls::provider())
                     .with_safe_default_protocol_versions()
                     .expect("the provider has cipher suites of the default versions")
                     .dangerous()

@@ -11,7 +11,7 @@ use xmpp_base::security::tls::authorities::shared;
 use xmpp_base::system;
 use xmpp_core::modules::shared_certificate;
 use xmpp_core::router::Router;
-use xmpp_node_client::issue::Facts;
+use xmpp_net::issue::Facts;
 
 use super::Domains;
 

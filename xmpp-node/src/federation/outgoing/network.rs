@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite};
 use xmpp_core::srv::Target;
-use xmpp_node_client::dns::{self, Resolver};
+use xmpp_net::dns::{self, Resolver};
 
 /// A connection.
 pub trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}

@@ -7,7 +7,7 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerifier as _};
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
-use xmpp_node_client::tls::ThirdPartyVerifier;
+use xmpp_net::tls::ThirdPartyVerifier;
 
 /// The verifier for a peer to which we connect. The caller must [verify](super::Trust::verify) the
 /// certificate.

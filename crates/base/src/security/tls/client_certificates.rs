@@ -20,7 +20,7 @@ use x509_parser::extensions::GeneralName;
 use x509_parser::oid_registry::{Oid, asn1_rs::oid};
 use x509_parser::prelude::X509Certificate;
 use xmpp_core::jid::Jid;
-use xmpp_node_client::tls::{Judge, Shown};
+use xmpp_net::tls::{Judge, Shown};
 
 use super::provider;
 

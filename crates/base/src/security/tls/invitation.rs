@@ -99,7 +99,7 @@ const REST_CHARS: usize = FINGERPRINT_CHARS + 1 + 32;
 
 #[cfg(test)]
 mod tests {
-    use xmpp_node_client::secret::new_secret;
+    use xmpp_net::secret::new_secret;
 
     use super::*;
 

@@ -11,11 +11,11 @@ use rustls::sign::CertifiedKey;
 use rustls::{CertificateError, Error, InconsistentKeys, RootCertStore};
 use x509_parser::prelude::{FromDer, X509Certificate};
 use xmpp_files::pem;
+use xmpp_net::tls::{Shown, misplaced, misplaced_text};
 use xmpp_node_api::admin;
 use xmpp_node_api::config::ValidationError;
 use xmpp_node_api::status::CertificateStatus;
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::tls::{Shown, misplaced, misplaced_text};
 
 use super::client_certificates::{Chains, chains, is_valid_for};
 use super::contents::{certificates, private_key};

@@ -27,10 +27,10 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, Error, OtherError, RootCertStore};
 use thiserror::Error;
 use x509_parser::prelude::{FromDer, X509Certificate};
+use xmpp_net::identity::{IdentityError, PeerIdentity, Role};
+use xmpp_net::tls::{Judge, RoleError, Shown};
 use xmpp_node_api::config::ValidationError;
 use xmpp_node_api::wire_text::NOT_IN_BUNDLE;
-use xmpp_node_client::identity::{IdentityError, PeerIdentity, Role};
-use xmpp_node_client::tls::{Judge, RoleError, Shown};
 
 use crate::system::HashSet;
 

@@ -10,7 +10,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use super::test_pki::{Leaf, TestPki};
 use super::*;
-use xmpp_node_client::tls::{NodeJudge, Verifier};
+use xmpp_net::tls::{NodeJudge, Verifier};
 
 const DOMAIN: &str = "example.test";
 

@@ -1,12 +1,12 @@
 //! Verifies clients of the internal ports: webpki checks the chain, and this module the role. The
-//! other end is in [`xmpp_node_client::tls`].
+//! other end is in [`xmpp_net::tls`].
 
 use std::sync::Arc;
 
 use rustls::Error;
 use rustls::server::danger::ClientCertVerifier;
-use xmpp_node_client::identity::{PeerIdentity, Role};
-use xmpp_node_client::tls::{Judge, RoleError, Shown};
+use xmpp_net::identity::{PeerIdentity, Role};
+use xmpp_net::tls::{Judge, RoleError, Shown};
 
 /// Accepts certificates of the internal CA with a role that the port accepts.
 #[derive(Debug)]

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use clap::Args;
 use serde_json::json;
+use xmpp_admin::connection::{AdminClient, ClientError};
+use xmpp_admin::progress::say;
 use xmpp_node_api::admin::{ErrorCode, Event, call};
-use xmpp_node_client::admin::{AdminClient, ClientError};
-use xmpp_node_client::progress::say;
 
 use crate::terminal::{escaped, inline};
 use crate::{Answer, Failure, Output, typed_name, yaml};

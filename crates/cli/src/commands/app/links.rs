@@ -1,9 +1,9 @@
 //! Says what has become of the invitations and password resets of an application.
 
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::say;
 use xmpp_node_api::admin::{Application, Scope, UserInvitation, call};
 use xmpp_node_api::shell::word;
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::say;
 
 use crate::access::abridged;
 

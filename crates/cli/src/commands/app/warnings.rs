@@ -1,9 +1,9 @@
 //! Warns of settings that the cluster accepts, but with which an application cannot work yet.
 
+use xmpp_admin::connection::{AdminClient, ClientError};
+use xmpp_admin::progress::say;
 use xmpp_node_api::admin::{ApplicationState, ErrorCode, Scope, Search, call};
 use xmpp_node_api::shell::word;
-use xmpp_node_client::admin::{AdminClient, ClientError};
-use xmpp_node_client::progress::say;
 
 /// Prints the warnings. It cannot fail, because new credentials must still be printed.
 pub(super) async fn print(client: &AdminClient, state: &ApplicationState) {

@@ -4,8 +4,8 @@
 //! Only the administrator can tell, so the command names all of them.
 
 use serde::Serialize;
+use xmpp_admin::connection::{AdminClient, ClientError};
 use xmpp_node_api::admin::{MAX_PAGE, Search, WebRole, call};
-use xmpp_node_client::admin::{AdminClient, ClientError};
 
 use super::Warning;
 use super::shown::printable;

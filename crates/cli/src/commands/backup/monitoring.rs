@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use tokio::time::timeout;
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::status::BackupResults;
 use xmpp_node_api::time::parse_duration;
-use xmpp_node_client::admin::AdminClient;
 
 use super::set;
 use super::writing::Policy;

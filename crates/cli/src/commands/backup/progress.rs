@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use bytesize::ByteSize;
 use clap::Args;
-use xmpp_node_client::progress::say;
+use xmpp_admin::progress::say;
 
 use super::is_on;
 use crate::{Failure, Output};

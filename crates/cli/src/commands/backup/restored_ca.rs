@@ -2,10 +2,10 @@
 //! certificate that the node then presents.
 
 use serde::Serialize;
+use xmpp_admin::connection::AdminClient;
 use xmpp_files::{bounded, pem};
+use xmpp_net::issue::Facts;
 use xmpp_node_api::backup::DomainCa;
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::issue::Facts;
 
 use super::Warning;
 use crate::managed;

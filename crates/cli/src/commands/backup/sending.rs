@@ -6,9 +6,9 @@ use std::io::{self, Write};
 
 use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
+use xmpp_admin::connection::AdminClient;
 use xmpp_backup::age::Key;
 use xmpp_backup::{Opened, Replay};
-use xmpp_node_client::admin::AdminClient;
 
 use super::address::Chosen;
 use super::chain::{self, Broken, Member};

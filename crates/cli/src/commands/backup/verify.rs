@@ -9,11 +9,11 @@ use std::io;
 
 use clap::Args;
 use serde::Serialize;
+use xmpp_admin::progress::say;
 use xmpp_backup::age::{Key, Kind};
 use xmpp_backup::chain::Known;
 use xmpp_backup::{BackupError, Locked, Replay};
 use xmpp_node_api::wire_text::ERROR_PREFIX;
-use xmpp_node_client::progress::say;
 
 use super::address::{Chosen, Source};
 use super::chain::{self, Broken, Member};

@@ -3,11 +3,11 @@
 
 use std::path::Path;
 
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::say;
+use xmpp_admin::text::capacity_text;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::status::{Capacity, Resource};
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::say;
-use xmpp_node_client::text::capacity_text;
 
 use super::dated::{self, Dated};
 use super::location::files;

@@ -17,9 +17,9 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
 use tempfile::NamedTempFile;
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::say;
 use xmpp_backup::{BackupError, Head};
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::say;
 
 use self::job::{Job, Stored};
 use self::space::{Folder, Unwritten, making_space};

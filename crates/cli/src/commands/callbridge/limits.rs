@@ -1,8 +1,8 @@
 //! The limits of one bridge, as `xmpp callbridge` changes and prints them.
 
 use clap::Args;
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{BridgeLimits, Request, call};
-use xmpp_node_client::admin::AdminClient;
 
 use crate::{Answer, Failure, Output, confirm, typed_name};
 

@@ -2,13 +2,13 @@
 
 use bytesize::ByteSize;
 use serde::Serialize;
+use xmpp_admin::text::store_text;
 use xmpp_core::modules::archive;
 use xmpp_core::modules::upload::retention;
 use xmpp_doctor::status::apps::push_findings;
 use xmpp_doctor::{Platform, setup};
 use xmpp_node_api::admin::{Chat, Pubsub, Rooms, Upload, UploadLimits, UploadState};
 use xmpp_node_api::status::{NodeStatus, WebClientStatus};
-use xmpp_node_client::text::store_text;
 
 use super::options::is_off;
 use crate::commands::room;

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use bytesize::ByteSize;
 use tokio::time::{Instant, sleep};
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::step;
 use xmpp_node_api::status::{NodeStatus, StoreState};
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::step;
 
 use crate::Failure;
 

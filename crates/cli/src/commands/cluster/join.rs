@@ -7,11 +7,11 @@
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
+use xmpp_admin::connection::{AdminClient, ClientError, Obstacle, REQUEST_TIMEOUT};
+use xmpp_admin::progress::{say, with_wait_notice};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{ErrorCode, KnownBridge, Request, Response, call};
 use xmpp_node_api::status::{IncomingSnapshot, NodeRole, NodeStatus};
-use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle, REQUEST_TIMEOUT};
-use xmpp_node_client::progress::{say, with_wait_notice};
 
 use super::catching_up::{note, until_complete, with_progress};
 use crate::home::Home;

@@ -8,9 +8,9 @@ use std::net::IpAddr;
 use clap::Args;
 use if_addrs::{IfAddr, Interface};
 use serde_json::json;
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::say;
 use xmpp_node_api::admin::call;
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::say;
 
 use self::configuration::{Check, Instance, device};
 use crate::configuring::success;

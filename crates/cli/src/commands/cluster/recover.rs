@@ -1,9 +1,9 @@
 //! `xmpp cluster recover`: goes on with one member after a majority was lost for good.
 
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::text::loss;
 use xmpp_doctor::fix::Platform;
 use xmpp_node_api::admin::{Request, Survivors, call};
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::text::loss;
 
 use crate::commands::restore::begun;
 use crate::managed;

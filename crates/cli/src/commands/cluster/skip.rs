@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use clap::Args;
 use tokio::time::{Instant, sleep};
+use xmpp_admin::connection::{AdminClient, ClientError, Obstacle};
+use xmpp_admin::progress::with_wait_notice;
 use xmpp_base::security::identity::SKIPPED;
 use xmpp_node_api::shell::word;
-use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle};
-use xmpp_node_client::progress::with_wait_notice;
 use xmpp_replication::poison::{self, Halt, Verdict};
 
 use crate::home::{Home, local, process};

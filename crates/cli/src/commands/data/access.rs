@@ -1,7 +1,7 @@
 //! Asks before an import gives access back, and warns after it has disabled users.
 
+use xmpp_admin::progress::say;
 use xmpp_migrate::Named;
-use xmpp_node_client::progress::say;
 
 use super::previous::Previous;
 use super::report::{MAX_SHOWN_CHANGES, Report, Totals, doubts_text, named_section};

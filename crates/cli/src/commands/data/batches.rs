@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
+use xmpp_admin::connection::AdminClient;
 use xmpp_core::modules::muc::LOWEST_ROOM_LIMIT;
 use xmpp_core::modules::shared_roster::MAX_MEMBERS;
 use xmpp_core::router::Level;
@@ -17,7 +18,6 @@ use xmpp_node_api::admin::transfer::{
 };
 use xmpp_node_api::admin::{AffiliationName, call};
 use xmpp_node_api::wire_text;
-use xmpp_node_client::admin::AdminClient;
 
 use super::renames::Spellings;
 use super::report::{Totals, kind_of};

@@ -8,6 +8,7 @@ use std::sync::atomic::AtomicU64;
 
 use clap::Args;
 use tokio::task::spawn_blocking;
+use xmpp_admin::connection::AdminClient;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::sizing::Size;
 use xmpp_core::router::Level;
@@ -15,7 +16,6 @@ use xmpp_migrate::{DomainKind, Label, Options, RecordKind, Source};
 use xmpp_node_api::admin::{ClusterLimits, Search, call};
 use xmpp_node_api::shell::word;
 use xmpp_node_api::status::SizeStatus;
-use xmpp_node_client::admin::AdminClient;
 
 use super::batches::{self, Job, Pass};
 use super::previous::Previous;

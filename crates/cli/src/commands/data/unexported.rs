@@ -1,9 +1,9 @@
 //! Names the settings of a cluster that restrict access or erase data, and that no export has.
 //! contributing/data.md lists them.
 
+use xmpp_admin::connection::AdminClient;
 use xmpp_migrate::Notes;
 use xmpp_node_api::admin::{ErasureTarget, RoomSettings, call};
-use xmpp_node_client::admin::AdminClient;
 
 use crate::Failure;
 use crate::commands::{erasure, room};

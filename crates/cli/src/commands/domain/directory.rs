@@ -7,9 +7,9 @@ use std::mem::discriminant;
 use std::path::PathBuf;
 
 use clap::{ArgGroup, Args, ValueEnum};
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::{say, step};
 use xmpp_node_api::admin::{Directory, Hook, Ldap, LdapTls, Oidc, Secret, TryDirectory, call};
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::{say, step};
 
 use crate::terminal::inline;
 use crate::{Failure, prompt};

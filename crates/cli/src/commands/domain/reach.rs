@@ -1,10 +1,10 @@
 //! The options of `xmpp domain add` and `set` that close or open a domain.
 
 use clap::{Args, ValueEnum};
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::say;
 use xmpp_node_api::admin::{DomainStatus, ReachMode, Request, Search, call};
 use xmpp_node_api::shell::word;
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::say;
 
 use crate::commands::pubsub;
 use crate::kept::{self, Kept};

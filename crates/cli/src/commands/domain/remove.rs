@@ -1,9 +1,9 @@
 //! `xmpp domain remove`.
 
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::say;
 use xmpp_node_api::admin::{DomainStatus, ErasureTarget, Request, Search, call};
 use xmpp_node_api::shell::word;
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::say;
 
 use crate::confirm::{self, Erasure, InScripts};
 use crate::terminal::inline;

@@ -1,8 +1,8 @@
 //! The options of `xmpp domain add` and `set` for what users may do without an administrator.
 
 use clap::Args;
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{DomainStatus, SelfService, call};
-use xmpp_node_client::admin::AdminClient;
 
 use crate::Failure;
 

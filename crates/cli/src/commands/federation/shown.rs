@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 use xmpp_base::security::tls::fingerprint;
 use xmpp_doctor::{Finding, Platform, Severity};
+use xmpp_net::certificate::Certificate;
 use xmpp_node_api::admin::{
     FederationLinks, FederationMember, FederationMode, FederationPolicy, FederationState,
     SpamReport,
 };
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::certificate::Certificate;
 
 use crate::dns_records::Records;
 use crate::terminal::inline;
@@ -169,7 +169,7 @@ impl Shown {
             }
         }
         if let Some(it) = first {
-            row("Links", xmpp_node_client::text::links_text(it));
+            row("Links", xmpp_admin::text::links_text(it));
         }
         text
     }

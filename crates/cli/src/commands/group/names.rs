@@ -1,10 +1,10 @@
 //! Compares typed names with those of the existing groups.
 
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::nearest::instead;
+use xmpp_admin::progress::say;
 use xmpp_core::similar::twin;
 use xmpp_node_api::admin::{Group, call};
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::nearest::instead;
-use xmpp_node_client::progress::say;
 
 use crate::Failure;
 use crate::terminal::inline;

@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 
 use percent_encoding::percent_decode_str;
 use serde_json::json;
+use xmpp_admin::nearest::instead;
 use xmpp_node_api::admin::{Conference, JitsiDetails, JitsiStatus, Participant, Videobridge};
-use xmpp_node_client::nearest::instead;
 
 use super::enabled;
 use crate::managed;

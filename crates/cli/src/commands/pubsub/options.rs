@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::say;
 use xmpp_node_api::admin::{PubsubNodeChange, Request};
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::say;
 
 use super::NodeName;
 use crate::access::abridged;

@@ -1,7 +1,7 @@
 //! `xmpp room close`: the rooms that have members or groups, but admit everybody.
 
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{Affiliations, Request, RoomSettings};
-use xmpp_node_client::admin::AdminClient;
 
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output, access, prompt};

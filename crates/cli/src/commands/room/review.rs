@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{AffiliationName, Request, RoomSettings, call};
-use xmpp_node_client::admin::AdminClient;
 
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output, prompt};

@@ -4,10 +4,10 @@ use std::fmt::Write as _;
 
 use clap::{Args, Subcommand};
 use serde_json::Value;
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::nearest::instead;
 use xmpp_node_api::admin::{ErasureTarget, Request, RoomService, RoomSettings, Rooms};
 use xmpp_node_api::shell::word;
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::nearest::instead;
 
 use super::change::Settings;
 use super::{consent, list};

@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use serde::Serialize;
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::step;
 use xmpp_doctor::status::check_text;
 use xmpp_node_api::admin::{StartedChecks, call};
 use xmpp_node_api::status::{NodeStatus, StoreCheck, StoreStatus};
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::step;
 
 use super::POLL_INTERVAL;
 use crate::{Answer, Failure, Output};

@@ -162,7 +162,7 @@ impl Bundle {
 
     /// Adds a status as `xmpp status` prints it.
     pub(crate) fn add_rendered(&mut self, file: &str, source: &str, status: &NodeStatus) {
-        let text = xmpp_node_client::text::cluster_status(status)
+        let text = xmpp_admin::text::cluster_status(status)
             + "\n"
             + &crate::commands::status::status_text(status);
         self.put(file, source, text.into_bytes(), false);

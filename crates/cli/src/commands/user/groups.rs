@@ -3,9 +3,9 @@
 use std::fmt::Write as _;
 
 use serde::Serialize;
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::say;
 use xmpp_node_api::admin::{Holding, Request, Response, RoomAccess, UserDetails};
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::say;
 
 use super::{details, holdings, list};
 use crate::access::{self, abridged};

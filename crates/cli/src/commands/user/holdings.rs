@@ -1,7 +1,7 @@
 //! What a name has in rooms and publish-subscribe nodes.
 
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{Holding, Holdings, call};
-use xmpp_node_client::admin::AdminClient;
 
 use crate::terminal::inline;
 

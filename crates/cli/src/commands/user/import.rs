@@ -11,11 +11,11 @@ use std::collections::HashSet;
 use std::path::Path;
 
 use serde::Serialize;
+use xmpp_admin::connection::{AdminClient, ClientError};
+use xmpp_admin::progress::{say, step};
 use xmpp_files::bounded;
 use xmpp_files::text::{TextError, decode, is_unseen, lines};
 use xmpp_node_api::admin::{DisabledReason, DomainStatus, ErrorCode, Request, Secret};
-use xmpp_node_client::admin::{AdminClient, ClientError};
-use xmpp_node_client::progress::{say, step};
 use zeroize::Zeroizing;
 
 use super::{Answer, Failure, Output, details};

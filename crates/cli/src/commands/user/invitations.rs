@@ -6,13 +6,13 @@ use std::fmt::Write as _;
 use clap::{Args, Subcommand, ValueEnum};
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
+use xmpp_admin::connection::{AdminClient, unpack};
+use xmpp_admin::progress::say;
 use xmpp_doctor::{Platform, setup};
 use xmpp_node_api::admin::{
     InvitationKind, InvitationLink, Request, Secret, UserInvitation, UserInvitations, call,
 };
 use xmpp_node_api::time::parse_duration;
-use xmpp_node_client::admin::{AdminClient, unpack};
-use xmpp_node_client::progress::say;
 
 use super::typed_user;
 use crate::terminal::inline;

@@ -1,9 +1,9 @@
 //! `xmpp user link`.
 
 use clap::Args;
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{DisabledBy, Request};
 use xmpp_node_api::shell::word;
-use xmpp_node_client::admin::AdminClient;
 
 use super::{details, typed_user};
 use crate::{Answer, Failure, Output};

@@ -2,10 +2,10 @@
 
 use clap::{Args, ValueEnum};
 use serde::Serialize;
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{
     DisabledBy, KnownDevice, MAX_PAGE, Only, Search, User, UserDetails, call,
 };
-use xmpp_node_client::admin::AdminClient;
 
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output, typed_name};

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::shell::word;
-use xmpp_node_client::admin::AdminClient;
 
 use super::{details, new_password, typed_user};
 use crate::commands::abuse::Consent;

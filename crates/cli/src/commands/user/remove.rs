@@ -2,10 +2,10 @@
 
 mod messages;
 
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::say;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErasureTarget, Request};
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::say;
 
 use super::{details, holdings};
 use crate::commands::data::find_user;

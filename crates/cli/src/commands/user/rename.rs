@@ -1,8 +1,8 @@
 //! `xmpp user rename`.
 
 use clap::Args;
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::Request;
-use xmpp_node_client::admin::AdminClient;
 
 use super::{details, typed_user};
 use crate::commands::abuse::Consent;

@@ -1,10 +1,10 @@
 //! `xmpp user revoke-device`.
 
 use clap::Args;
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::nearest::instead;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::shell::word;
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::nearest::instead;
 
 use super::{details, typed_user};
 use crate::{Answer, Failure, Output, done};

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use clap::Args;
 use tokio::time::{Instant, sleep};
+use xmpp_admin::connection::AdminClient;
 use xmpp_node_api::admin::{PushRegistration, Request};
-use xmpp_node_client::admin::AdminClient;
 
 use super::{details, typed_user};
 use crate::terminal::inline;

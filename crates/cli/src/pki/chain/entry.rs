@@ -4,7 +4,7 @@ use rustls::pki_types::CertificateDer;
 use x509_parser::prelude::X509Certificate;
 use x509_parser::public_key::PublicKey;
 use x509_parser::x509::X509Version;
-use xmpp_node_client::certificate::Certificate;
+use xmpp_net::certificate::Certificate;
 
 use crate::pki::facts::{CertificateFacts, certificate};
 

@@ -8,11 +8,11 @@ mod retention;
 mod rooms;
 mod web_client;
 
+use xmpp_admin::connection::ClientError;
 use xmpp_core::modules::muc::Switch;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Call, Chat, ErasureTarget, ErrorCode, Request, Response, Upload, call};
 use xmpp_node_api::status::{NodeStatus, StoreBackend};
-use xmpp_node_client::admin::ClientError;
 
 use self::pubsub::Pubsub;
 use super::field::Field;
@@ -284,7 +284,7 @@ impl Run<'_> {
     async fn query<C: Call>(&self, call: C) -> Result<C::Response, Problem> {
         let field = "spec.chat";
         let response = self.ask(field, &call.into()).await?;
-        xmpp_node_client::admin::unpack(field, response)
+        xmpp_admin::connection::unpack(field, response)
             .map_err(|it| Problem::new("NoAnswer", it.to_string()))
     }
 }

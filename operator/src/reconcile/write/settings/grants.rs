@@ -1,10 +1,10 @@
 //! Finds the removed users whom the spec still lists for a room service: see
 //! [`crate::settings::grants`]. The topics that send these lists report them.
 
+use xmpp_admin::connection::ClientError;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErrorCode, call};
 use xmpp_node_api::status::NodeStatus;
-use xmpp_node_client::admin::ClientError;
 
 use super::{Results, Run, Setting, State, hash};
 use crate::keyring;

@@ -4,10 +4,10 @@
 
 use std::collections::BTreeSet;
 
+use xmpp_admin::connection::ClientError;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErasureTarget, Request, Rooms};
 use xmpp_node_api::status::NodeStatus;
-use xmpp_node_client::admin::ClientError;
 
 use super::{Results, Run, Setting, State, Status, hash, no_leader};
 use crate::crd::{RoomsSpec, XmppClusterSpec};

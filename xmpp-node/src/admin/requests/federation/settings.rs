@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
+use xmpp_admin::nearest::instead;
 use xmpp_core::modules::federation::{
     self, Address, Change, MAX_AUTHORITY_BYTES, MAX_LISTED, MAX_NETWORKS, Mode, Policy, Settings,
 };
@@ -16,7 +17,6 @@ use xmpp_node_api::admin::{
     FederationPolicyChange, RemoteAddress,
 };
 use xmpp_node_api::config::Network;
-use xmpp_node_client::nearest::instead;
 
 use super::remote_domain;
 use crate::admin::requests::jitsi::Names;

@@ -1,5 +1,6 @@
 //! Requests about room services.
 
+use xmpp_admin::nearest::instead;
 use xmpp_base::runtime::managed;
 use xmpp_base::security::sealing;
 use xmpp_core::modules::erasure;
@@ -7,7 +8,6 @@ use xmpp_core::modules::muc::{self, MAX_SERVICES, ServicePolicy};
 use xmpp_core::router::{ConfigureError, Router};
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, RoomService};
 use xmpp_node_api::shell::word;
-use xmpp_node_client::nearest::instead;
 
 use super::changes::archive_switch;
 use super::{changes, normalised};

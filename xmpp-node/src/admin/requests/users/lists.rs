@@ -1,5 +1,6 @@
 //! Requests that list, search and show users.
 
+use xmpp_admin::nearest::instead;
 use xmpp_base::system;
 use xmpp_core::jid::BareJid;
 use xmpp_core::modules::applications::Application;
@@ -14,7 +15,6 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_api::status::NodeId;
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::types::Member;
 
 use super::user_name;

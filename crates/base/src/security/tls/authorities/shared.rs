@@ -7,8 +7,8 @@ use jiff::Timestamp;
 use rcgen::KeyPair;
 use secrecy::ExposeSecret as _;
 use xmpp_core::modules::shared_certificate::Certificate;
+use xmpp_net::issue::Facts;
 use xmpp_node_api::admin::{self, Secret};
-use xmpp_node_client::issue::Facts;
 
 use super::{Authority, DOMAIN_CA, DOMAIN_NODE, first, read};
 use crate::security::sealing::SealingKey;

@@ -4,7 +4,7 @@ use jiff::SignedDuration;
 use rustls::RootCertStore;
 use rustls::pki_types::UnixTime;
 use tempfile::TempDir;
-use xmpp_node_client::tls::Shown;
+use xmpp_net::tls::Shown;
 
 use super::*;
 use crate::security::tls::is_valid_for;

@@ -18,8 +18,8 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
+use xmpp_net::tls::{Judge, NodeJudge, Shown, Verifier, provider, unchecked_name};
 use xmpp_node_api::admin::{AdminError, Secret};
-use xmpp_node_client::tls::{Judge, NodeJudge, Shown, Verifier, provider, unchecked_name};
 use zeroize::Zeroizing;
 
 use super::Invitation;

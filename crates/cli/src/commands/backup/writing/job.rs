@@ -7,11 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::timeout;
+use xmpp_admin::connection::{AdminClient, ClientError};
 use xmpp_backup::age::Lock;
 use xmpp_backup::chain::Parent;
 use xmpp_backup::{Writer, Written};
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::admin::{AdminClient, ClientError};
 
 use super::space::Unwritten;
 use super::usable::unusable;

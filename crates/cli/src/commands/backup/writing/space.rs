@@ -11,9 +11,9 @@ use std::time::Duration;
 
 use bytesize::ByteSize;
 use tokio::time::sleep;
+use xmpp_admin::connection::ClientError;
 use xmpp_node_api::admin::ErrorCode;
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::admin::ClientError;
 
 use super::usable::unusable;
 use crate::Failure;

@@ -1,8 +1,8 @@
 //! The features that result from a setup.
 
+use xmpp_admin::connection::ClientError;
+use xmpp_admin::nearest::instead;
 use xmpp_node_api::admin::JitsiFeatures;
-use xmpp_node_client::admin::ClientError;
-use xmpp_node_client::nearest::instead;
 
 use super::Setup;
 use crate::Failure;

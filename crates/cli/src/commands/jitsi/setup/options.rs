@@ -3,8 +3,8 @@
 use std::io::IsTerminal as _;
 use std::path::Path;
 
+use xmpp_admin::connection::ClientError;
 use xmpp_node_api::admin::{Jitsi, JitsiAccount, JitsiLogin, JitsiProgram, Secret};
-use xmpp_node_client::admin::ClientError;
 
 use super::Setup;
 use crate::confirm::current_settings;

@@ -3,10 +3,10 @@
 use std::collections::HashMap;
 use std::path::Path;
 
+use xmpp_admin::connection::AdminClient;
 use xmpp_core::jid::changed_by_nodeprep;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::call;
-use xmpp_node_client::admin::AdminClient;
 
 use super::{Entry, listed};
 use crate::{Failure, managed};

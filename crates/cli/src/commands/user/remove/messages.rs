@@ -5,10 +5,10 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use xmpp_admin::connection::AdminClient;
+use xmpp_admin::progress::say;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErasedMessages, call};
-use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::say;
 
 use crate::commands::data::{call, with_progress};
 use crate::confirm::is_interactive;

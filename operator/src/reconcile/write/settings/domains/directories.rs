@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use futures::future::try_join_all;
 use tokio::time::Instant;
+use xmpp_admin::connection::ClientError;
 use xmpp_node_api::admin::{
     Directory, DirectoryFault, DomainPart, JitsiLogin, Request, TryDirectory, call,
 };
 use xmpp_node_api::status::NodeStatus;
-use xmpp_node_client::admin::ClientError;
 
 use super::Run;
 use crate::api::to_json;

@@ -29,14 +29,14 @@ use xmpp_node_api::admin::{AdminError, Call, ErrorCode, Payload, Request, Respon
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::version::{self, TooOld};
 
-use crate::tls::unchecked_name;
+use xmpp_net::tls::unchecked_name;
 
 /// The address of a node's admin API.
 #[derive(Clone, Debug)]
 pub enum Endpoint {
     /// The node's unix socket.
     Socket(PathBuf),
-    /// The node's admin port, with the caller's certificate, see [`crate::tls`].
+    /// The node's admin port, with the caller's certificate, see [`xmpp_net::tls`].
     Tls {
         /// Host and port. All addresses of the host are tried.
         address: HostPort,
