@@ -20,7 +20,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
-use xmpp_web::server::{self, Plain};
+use xmpp_admin_pages::server::{self, Plain};
 
 pub use self::conditions::ConditionMetrics;
 pub use self::status::StatusMetrics;

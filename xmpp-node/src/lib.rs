@@ -7,6 +7,7 @@
 #![cfg_attr(not(test), deny(clippy::disallowed_methods, clippy::disallowed_types))]
 
 pub mod admin;
+mod admin_pages;
 pub mod auth;
 pub mod connection;
 pub mod federation;
@@ -17,6 +18,5 @@ mod server;
 #[cfg(feature = "simulation")]
 pub mod simulation;
 pub mod store;
-mod web;
 
 pub use server::run;

@@ -48,6 +48,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
+use xmpp_admin_pages::Site;
 use xmpp_base::observability::events::Event;
 use xmpp_base::observability::metrics::Metrics;
 use xmpp_base::observability::refusals::Refusals;
@@ -66,7 +67,6 @@ use xmpp_replication::peer::Peers;
 use xmpp_replication::poison::Guard;
 use xmpp_replication::poison::exchange::Report;
 use xmpp_replication::proposals::Proposals;
-use xmpp_web::Site;
 
 use crate::auth::domains::Domains;
 use crate::auth::throttle::Throttle;

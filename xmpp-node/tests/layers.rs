@@ -37,7 +37,7 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     ("node", ""),
     ("admin", ""),
-    ("web", ""),
+    ("admin_pages", ""),
     ("server", ""),
 ];
 
@@ -176,9 +176,14 @@ fn methods_of_node_are_told_from_those_of_traits() {
 
 #[test]
 fn each_form_of_an_upward_path_is_found() {
-    let source = "use crate::{runtime, node}; use super::listener::Port; use super::super::web; crate::tls::provider(); crate::store::Store";
+    let source = "use crate::{runtime, node}; use super::listener::Port; use super::super::admin_pages; crate::tls::provider(); crate::store::Store";
     assert_eq!(
         violations("ports::bosh", source),
-        ["node", "ports::listener::Port", "web", "tls::provider"]
+        [
+            "node",
+            "ports::listener::Port",
+            "admin_pages",
+            "tls::provider"
+        ]
     );
 }

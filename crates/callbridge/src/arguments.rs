@@ -8,8 +8,8 @@ use callbridge::config::{ConfigError, OwnCertificate};
 use callbridge::sidecar::SidecarConfig;
 use callbridge::{Config, HostPort, Secret, Security, Servers};
 use clap::{Parser, ValueEnum};
+use xmpp_admin_pages::{Certificate, CertificateFiles};
 use xmpp_files::bounded;
-use xmpp_web::{Certificate, CertificateFiles};
 
 use crate::saved_settings::SavedSettings;
 

@@ -1,10 +1,10 @@
 //! The `callbridge` command keeps one Call Bridge registered with the cluster, for a local
 //! component (side-car) or as a test that answers pings.
 
+mod admin_pages;
 mod arguments;
 mod runner;
 mod saved_settings;
-mod web;
 
 use std::io::Write;
 use std::process::ExitCode;
@@ -41,7 +41,7 @@ async fn main() -> ExitCode {
     let arguments = Arguments::parse();
     let filter = std::env::var(EnvFilter::DEFAULT_ENV).unwrap_or_else(|_| "info".to_owned());
     let filter = EnvFilter::try_new(filter).unwrap_or_else(|_| EnvFilter::new("info"));
-    xmpp_web::log::start(filter, arguments.log_format == LogFormat::Json);
+    xmpp_admin_pages::log::start(filter, arguments.log_format == LogFormat::Json);
     match run(arguments).await {
         Ok(0) => ExitCode::SUCCESS,
         Ok(unaccepted) => {
@@ -82,7 +82,7 @@ async fn run(arguments: Arguments) -> anyhow::Result<u64> {
     let page = arguments.web()?;
     let runner = Arc::new(Runner::new(arguments));
     let served = match page {
-        Some(page) => Some(web::serve(page, Arc::clone(&runner), shutdown.clone()).await?),
+        Some(page) => Some(admin_pages::serve(page, Arc::clone(&runner), shutdown.clone()).await?),
         None => None,
     };
     let unaccepted = runner.run(shutdown.clone(), watch).await?;

@@ -27,9 +27,9 @@ use tokio::net::TcpListener;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
+use xmpp_admin_pages::log::Repeats;
 use xmpp_protocol::error::{StreamCondition, StreamError};
 use xmpp_protocol::framer::Limits;
-use xmpp_web::log::Repeats;
 
 use self::barrier::{Barrier, Rules};
 use self::local::{Local, LocalError};

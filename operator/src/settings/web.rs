@@ -13,8 +13,8 @@ use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
+use xmpp_admin_pages::passwords::{check_name, check_password};
 use xmpp_node_api::admin::{Request, Secret, WebAccount, WebRole};
-use xmpp_web::passwords::{check_name, check_password};
 
 use crate::keyring::Secrets;
 use crate::model::Problem;

@@ -18,7 +18,7 @@ from test_abuse import enter, until_answer, write
 from test_sasl2 import log_in
 from uploads import Web
 
-PAGES = Path(__file__).parents[3] / "xmpp-node/src/web/admin"
+PAGES = Path(__file__).parents[3] / "xmpp-node/src/admin_pages/admin"
 SECRET = "a secret of the form"
 #: No name, address, number or list may be this.
 WRONG = "a b@@/" + "x" * 5000

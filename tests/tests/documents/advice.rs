@@ -28,7 +28,7 @@ const SOURCES: [&str; 9] = [
     "crates/doctor/src",
     "crates/replication/src",
     "xmpp-node/src",
-    "crates/web/src",
+    "crates/admin-pages/src",
 ];
 
 /// The beginnings of paths whose texts may name commands for hosts.

@@ -20,9 +20,9 @@ use serde::Deserialize;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
+use xmpp_admin_pages::Role;
 use xmpp_base::system;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Response};
-use xmpp_web::Role;
 
 use super::http::Caller;
 use super::routes::{answer, forbidden};

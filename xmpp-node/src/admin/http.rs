@@ -2,7 +2,7 @@
 //!
 //! | Bound | Value |
 //! |---|---|
-//! | connections of one listener | 256; past it, see [`xmpp_web::server`] |
+//! | connections of one listener | 256; past it, see [`xmpp_admin_pages::server`] |
 //! | TLS handshake | 10 s |
 //! | header of a request, including the wait for it | 5 s, 64 KiB |
 //! | body of a request | [`xmpp_node_api::admin::Request::max_body_bytes`]; 10 s |
@@ -21,11 +21,11 @@ use tokio::net::UnixStream;
 use tokio::net::unix::UCred;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
+use xmpp_admin_pages::Role;
+pub(super) use xmpp_admin_pages::server::Plain;
+use xmpp_admin_pages::server::{self, Handshake};
+pub use xmpp_admin_pages::server::{HANDSHAKE_TIMEOUT, HEADER_TIMEOUT, STOP_TIMEOUT};
 use xmpp_base::security::tls::{PeerIdentity, Tls};
-use xmpp_web::Role;
-pub(super) use xmpp_web::server::Plain;
-use xmpp_web::server::{self, Handshake};
-pub use xmpp_web::server::{HANDSHAKE_TIMEOUT, HEADER_TIMEOUT, STOP_TIMEOUT};
 
 /// Connections of one listener at the same time. The operator, the command line and Prometheus need
 /// only a few.

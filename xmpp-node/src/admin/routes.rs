@@ -14,10 +14,10 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
+use xmpp_admin_pages::Role;
 use xmpp_base::system;
 use xmpp_net::identity;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, RequiredRole, Response};
-use xmpp_web::Role;
 
 use super::http::{BODY_TIMEOUT, Caller, REQUEST_TIMEOUT};
 use super::{Control, audit, backup};

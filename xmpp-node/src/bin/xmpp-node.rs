@@ -162,7 +162,7 @@ fn main() -> ExitCode {
     }
 
     let filter = EnvFilter::new(&arguments.log_filter);
-    xmpp_web::log::start(filter, arguments.log_format == LogFormat::Json);
+    xmpp_admin_pages::log::start(filter, arguments.log_format == LogFormat::Json);
     for skipped in settings.tokens.iter().flat_map(|tokens| tokens.skipped()) {
         tracing::warn!("clients.token.jwks: {skipped}");
     }

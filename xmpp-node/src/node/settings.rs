@@ -14,12 +14,12 @@ use std::sync::Arc;
 
 use data_encoding::HEXLOWER_PERMISSIVE;
 use secrecy::SecretBox;
+use xmpp_admin_pages::{Certificate, CertificateFiles};
 use xmpp_base::runtime::config_file;
 use xmpp_base::security::tls::{ComponentFiles, PeerFiles, PeerIdentity, Tls, TlsFiles, Trust};
 use xmpp_files::bounded;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::config::{self, Clients, Config, Limits, Network, Timing, ValidationError};
-use xmpp_web::{Certificate, CertificateFiles};
 
 pub use self::size_keys::SizeKeys;
 use crate::auth::extdisco::Relays;

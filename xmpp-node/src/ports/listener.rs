@@ -26,9 +26,9 @@ use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
+use xmpp_admin_pages::log::Repeats;
 use xmpp_base::runtime::admission::{ConnectionPermit, Refused, Source};
 use xmpp_node_api::status::ClientRefusalCause;
-use xmpp_web::log::Repeats;
 
 use crate::federation::Federation;
 pub use crate::ports::Shared;

@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use tokio_util::task::TaskTracker;
 use tracing::{error, info};
+use xmpp_admin_pages::server::Handshake;
+use xmpp_admin_pages::{Passwords, Site};
 use xmpp_base::runtime::workers::OnWorkers;
-use xmpp_web::server::Handshake;
-use xmpp_web::{Passwords, Site};
 
 use super::spawn;
 use crate::admin;
+use crate::admin_pages;
 use crate::connection::{HELD, StreamContext};
 use crate::node::Node;
-use crate::web;
 
 /// Serves the pages until the node stops. If their address cannot be used, the node runs
 /// without them: several nodes on one host have the same default.
@@ -37,7 +37,7 @@ pub(super) async fn serve_pages(node: &Arc<Node>, tasks: &TaskTracker) {
             .map(|it| it.unwritten_web_accounts())
             .unwrap_or_default()
     };
-    let about = web::about(&node.settings.name);
+    let about = admin_pages::about(&node.settings.name);
     let passwords = Passwords::new(asked.passwords.clone()).with_overrides(overrides);
     let site = node
         .site
@@ -45,12 +45,12 @@ pub(super) async fn serve_pages(node: &Arc<Node>, tasks: &TaskTracker) {
         .clone();
     let fingerprint = asked.certificate.fingerprint();
     info!(address = %asked.listen, fingerprint, "web page");
-    let pages = web::Pages::new(Arc::clone(node));
+    let pages = admin_pages::Pages::new(Arc::clone(node));
     let router = pages.router();
     spawn(node, tasks, |_| pages.follow());
     let certificate = OnWorkers(Arc::new(asked.certificate.clone()));
     let handshake = UnlessHeld(Arc::clone(&node.streams), certificate);
-    tasks.spawn(xmpp_web::serve(listener, handshake, site, router));
+    tasks.spawn(xmpp_admin_pages::serve(listener, handshake, site, router));
 }
 
 /// Closes connections while the node holds logins, because web accounts are restored too.

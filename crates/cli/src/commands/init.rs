@@ -10,6 +10,7 @@ use clap::Args;
 use serde::Serialize;
 use xmpp_admin::connection::AdminClient;
 use xmpp_admin::progress::say;
+use xmpp_admin_pages::{Role, passwords};
 use xmpp_base::runtime::cgroup;
 use xmpp_base::security::tls::authorities::{Authorities, DOMAIN_CA, NodeKey};
 use xmpp_base::security::tls::{self, ComponentFiles};
@@ -22,7 +23,6 @@ use xmpp_node_api::admin::{
     AcmeStatus, Certificate, Chat, Domain, Invitation, Invite, Request, Secret, Upload, WebRole,
 };
 use xmpp_node_api::config::validate_served_domain;
-use xmpp_web::{Role, passwords};
 
 use crate::commands::restore::begun;
 use crate::commands::{acme, cluster, invite};

@@ -10,6 +10,7 @@ use serde::Serialize;
 use tokio::time::sleep;
 use xmpp_admin::connection::{AdminClient, ClientError};
 use xmpp_admin::progress::{say, with_wait_notice};
+use xmpp_admin_pages::passwords::write_private;
 use xmpp_base::security::tls::authorities::{Authorities, NodeKey};
 use xmpp_base::security::tls::invitation::enrolment::EnrolmentError;
 use xmpp_base::security::tls::invitation::{Invitation, Malformed};
@@ -17,7 +18,6 @@ use xmpp_node::node::settings::PASSWORDS;
 use xmpp_node_api::admin::{Request, Secret};
 use xmpp_node_api::config::validate_served_domain;
 use xmpp_node_api::status::MemberRole;
-use xmpp_web::passwords::write_private;
 
 use crate::commands::cluster::catching_up::{note, until_complete, with_progress};
 use crate::commands::cluster::join::until_voter;

@@ -21,8 +21,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_util::sync::{CancellationToken, DropGuard};
+use xmpp_admin_pages::server::{Handshake, serve};
 use xmpp_node_api::admin::ErasureTarget;
-use xmpp_web::server::{Handshake, serve};
 
 use self::state::State;
 use super::server::Server;

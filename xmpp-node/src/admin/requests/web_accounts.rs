@@ -1,11 +1,11 @@
 //! Requests about the accounts of the web pages. Any member fulfils them.
 
+use xmpp_admin_pages::Role;
+use xmpp_admin_pages::passwords::{self, Account, PasswordError};
 use xmpp_base::system;
 use xmpp_core::modules::web_accounts::{Command, MAX_ACCOUNTS, records};
 use xmpp_core::router::ConfigureError;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret, WebAccount, WebRole};
-use xmpp_web::Role;
-use xmpp_web::passwords::{self, Account, PasswordError};
 
 use super::state::ProposalError::Refused;
 use super::state::Writer;

@@ -1,7 +1,7 @@
 //! The port for HTTP-01 challenges (RFC 8555, 8.3), which is open only while ACME is enabled. It
 //! serves nothing else.
 //!
-//! Bounds: [`MAX_CONNECTIONS`] for each address, and those of [`xmpp_web::server`].
+//! Bounds: [`MAX_CONNECTIONS`] for each address, and those of [`xmpp_admin_pages::server`].
 
 use std::collections::BTreeMap;
 use std::io;
@@ -18,9 +18,9 @@ use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
+use xmpp_admin_pages::server::{self, Plain};
 use xmpp_core::modules::acme;
 use xmpp_node_api::config::floating_listeners;
-use xmpp_web::server::{self, Plain};
 
 use super::check;
 use crate::node::Node;

@@ -24,12 +24,12 @@ use axum::extract::FromRequest as _;
 use http_body_util::Limited;
 use hyper::body::Incoming;
 use hyper::{Method, Request, Response, StatusCode};
+use xmpp_admin_pages::page::STYLE;
 use xmpp_base::runtime::admission::Source;
 use xmpp_base::runtime::workers::{Rank, Requester};
 use xmpp_core::modules::invitations::{Kind, PAGE_PATH, TokenHash, leading_token};
 use xmpp_core::scram::Password;
 use xmpp_core::stream::client::registration::Refusal;
-use xmpp_web::page::STYLE;
 
 use self::form::{Form, FormError};
 use self::pages::Pages;

@@ -3,11 +3,11 @@
 use hyper::{Request, Response, StatusCode, header};
 use maud::{Html, html};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use xmpp_admin_pages::page::{qr_code, when};
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::invitations::{Invitation, Kind};
 use xmpp_core::stream::client::registration::Refusal;
 use xmpp_node_api::time::Timestamp;
-use xmpp_web::page::{qr_code, when};
 
 use super::authority;
 use super::form::{Form, FormError, TO_CLIENT};
