@@ -144,7 +144,7 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
         .unwrap_or_else(|| connection.config.default_namespace.clone());
     let client = connection.client()?;
     let metrics = Metrics::default();
-    let listener = xmpp_admin_pages::server::listen(arguments.metrics, |address| {
+    let listener = xmpp_net::http_server::listen(arguments.metrics, |address| {
         let listener = std::net::TcpListener::bind(address)?;
         listener.set_nonblocking(true)?;
         tokio::net::TcpListener::from_std(listener)

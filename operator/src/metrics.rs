@@ -20,7 +20,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
-use xmpp_admin_pages::server::{self, Plain};
+use xmpp_net::http_server::{self, Plain};
 
 pub use self::conditions::ConditionMetrics;
 pub use self::status::StatusMetrics;
@@ -161,7 +161,7 @@ pub async fn serve(listener: TcpListener, metrics: Metrics) {
         .route("/metrics", get(text))
         .with_state(metrics);
     let never = CancellationToken::new();
-    server::serve(listener, Plain(()), router, MAX_CONNECTIONS, never).await;
+    http_server::serve(listener, Plain(()), router, MAX_CONNECTIONS, never).await;
 }
 
 async fn ready(State(metrics): State<Metrics>) -> impl IntoResponse {
@@ -196,7 +196,8 @@ mod tests {
 
     use super::*;
 
-    /// Less than [`server::HEADER_TIMEOUT`], after which an idle connection is closed in any case.
+    /// Less than [`http_server::HEADER_TIMEOUT`], after which an idle connection is closed in any
+    /// case.
     const TIMEOUT: Duration = Duration::from_secs(3);
 
     #[test]

@@ -30,7 +30,7 @@ use xmpp_files::watched::{Compare, WatchedFile};
 use xmpp_net::tls::provider;
 use zeroize::Zeroizing;
 
-use crate::server::Handshake;
+use xmpp_net::http_server::Handshake;
 
 /// The files of a certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,12 +1,10 @@
-//! The common parts of the web pages of nodes and bridges. The crate knows neither Raft nor XMPP,
-//! and not the content of the pages.
+//! The common parts of the administration pages of nodes and bridges. The crate knows neither Raft
+//! nor XMPP, and not the content of the pages.
 //!
 //! | Module | Contains |
 //! |---|---|
-//! | [`server`], `permits` | a bounded HTTP/1.1 server, which the admin API uses too |
 //! | [`certificate`] | TLS with certificate files that are reloaded, or a self-signed certificate for loopback |
 //! | [`passwords`], `throttle`, `sessions` | the users who may log in, delays after failures, the logged-in users |
-//! | [`expiring`] | the bounded table of failed log-ins, which a node also uses for streams |
 //! | [`site`] | log-in, access control, form tokens, security headers |
 //! | `once` | the answers to forms that are sent twice |
 //! | [`page`], [`live`] | the frame of a page, and updates of open pages |
@@ -17,23 +15,20 @@
 //!
 //! # Bounds
 //! 64 connections for each listener and 64 KiB for the body of a request. The other bounds are in
-//! the headers of [`server`], [`passwords`], `throttle`, `sessions` and [`log`].
+//! the headers of [`xmpp_net::http_server`], [`passwords`], `throttle`, `sessions` and [`log`].
 
 pub mod certificate;
-pub mod expiring;
 pub mod live;
 pub mod log;
 pub mod logs;
 mod once;
 pub mod page;
 pub mod passwords;
-mod permits;
-pub mod server;
 mod sessions;
 pub mod site;
 mod throttle;
 
 pub use self::certificate::{CameFrom, Certificate, CertificateFiles};
 pub use self::passwords::{Passwords, Role};
-pub use self::sessions::{LIFETIME, MAX_SESSIONS, Visitor};
-pub use self::site::{About, Counts, Site, serve};
+pub use self::sessions::{LIFETIME, Visitor};
+pub use self::site::{About, Site, serve};

@@ -13,9 +13,9 @@ use axum::response::{IntoResponse as _, Response};
 use futures::{Stream, StreamExt as _};
 use tokio::sync::watch;
 
-use crate::server::LongLived;
 use crate::sessions::Visitor;
 use crate::site::Site;
+use xmpp_net::http_server::LongLived;
 
 /// An event whose elements replace those with the same ids.
 pub fn swap(html: &str) -> Event {

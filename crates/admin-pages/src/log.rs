@@ -4,8 +4,6 @@
 //! A process has one subscriber and so one ring. It keeps the last 1000 lines that pass the
 //! subscriber's filter, each of at most 512 bytes. Control characters become blanks.
 
-mod repeats;
-
 use std::collections::VecDeque;
 use std::fmt::{Debug, Write as _};
 use std::io::IsTerminal as _;
@@ -20,8 +18,6 @@ use tracing_subscriber::layer::Context;
 use tracing_subscriber::prelude::*;
 use tracing_subscriber::{EnvFilter, Layer, fmt};
 use xmpp_node_api::time::Timestamp;
-
-pub use self::repeats::Repeats;
 
 /// The most lines that are kept.
 pub const MAX_LINES: usize = 1000;

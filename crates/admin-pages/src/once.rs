@@ -14,7 +14,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use parking_lot::Mutex;
 
-use crate::expiring::{Expires, Table};
+use xmpp_net::expiring::{Expires, Table};
 
 /// The most recent values. Of their keys, which may contain passwords, only a keyed hash is kept.
 #[derive(Debug, Default)]

@@ -6,6 +6,7 @@
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
+use xmpp_node_api::admin_pages::MAX_SESSIONS;
 
 use aws_lc_rs::digest::{SHA256, digest};
 use aws_lc_rs::rand::{SecureRandom as _, SystemRandom};
@@ -135,9 +136,6 @@ pub(crate) fn random() -> Option<String> {
     SystemRandom::new().fill(&mut bytes).ok()?;
     Some(BASE64.encode(bytes))
 }
-
-/// The most sessions, more than a cluster has administrators.
-pub const MAX_SESSIONS: usize = 64;
 
 /// How long a session lasts.
 pub const LIFETIME: Duration = Duration::from_secs(12 * 3600);

@@ -34,9 +34,10 @@ use crate::certificate::CameFrom;
 use crate::logs;
 use crate::once::{self, Recent};
 use crate::passwords::{Passwords, Role};
-use crate::server::{self, Handshake};
 use crate::sessions::{Sessions, Visitor};
 use crate::throttle::Throttle;
+use xmpp_net::http_server::{self, Handshake};
+use xmpp_node_api::admin_pages::{Counts, MAX_CONNECTIONS, REFUSED};
 
 /// The name and the pages of a site.
 #[derive(Clone, Debug)]
@@ -79,27 +80,12 @@ struct Tally {
     refused: [AtomicU64; 3],
 }
 
-/// Counters of a site since its start.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Counts {
-    /// Present sessions.
-    pub sessions: u64,
-    /// Successful log-ins.
-    pub log_ins: u64,
-    /// Refused requests, by reason.
-    pub refused: [(&'static str, u64); 3],
-}
-
 #[derive(Clone, Copy)]
 enum Refused {
     Password,
     Throttled,
     Forged,
 }
-
-/// Reasons in [`Counts::refused`]: a wrong name or password, an attempt that came too early, a form
-/// of another site.
-pub const REFUSED: [&str; 3] = ["password", "throttled", "forged"];
 
 /// Serves a site's pages until `stop` of the site. `certificate` is a
 /// [`Certificate`](crate::Certificate), or wraps one.
@@ -111,7 +97,7 @@ pub async fn serve<L: Listener<Addr = std::net::SocketAddr>>(
 ) {
     let router = site.router(pages);
     let stop = site.stop().clone();
-    server::serve(listener, certificate, router, MAX_CONNECTIONS, stop).await;
+    http_server::serve(listener, certificate, router, MAX_CONNECTIONS, stop).await;
 }
 
 impl Site {
@@ -364,8 +350,6 @@ const HEADERS: [(header::HeaderName, &str); 7] = [
     ),
 ];
 
-/// The most connections of a site.
-pub const MAX_CONNECTIONS: usize = 64;
 const MAX_BODY_BYTES: usize = 64 * 1024;
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 

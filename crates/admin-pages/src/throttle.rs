@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 
 use xmpp_protocol::backoff;
 
-use crate::expiring::{Expires, Table};
+use xmpp_net::expiring::{Expires, Table};
 
 /// The failures of all sources.
 #[derive(Debug, Default)]

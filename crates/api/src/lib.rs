@@ -13,6 +13,7 @@
 
 pub mod address;
 pub mod admin;
+pub mod admin_pages;
 pub mod backup;
 pub mod config;
 pub mod dns_name;

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use serde::{Deserialize, Serialize};
-use xmpp_admin_pages::passwords::write_private;
 use xmpp_files::bounded;
+use xmpp_files::private::write_private;
 
 /// The settings. Unset ones are empty. The type has no `Debug`, since it contains the secret.
 #[derive(Clone, Default, PartialEq, Eq, Deserialize, Serialize)]

@@ -27,7 +27,7 @@ use tokio::net::TcpListener;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
-use xmpp_admin_pages::log::Repeats;
+use xmpp_net::repeats::Repeats;
 use xmpp_protocol::error::{StreamCondition, StreamError};
 use xmpp_protocol::framer::Limits;
 

@@ -15,7 +15,7 @@ use kube::ResourceExt as _;
 use serde::Serialize;
 use tokio::net::{TcpListener, TcpStream};
 use xmpp_admin::progress::say;
-use xmpp_admin_pages::site::MAX_CONNECTIONS;
+use xmpp_node_api::admin_pages::MAX_CONNECTIONS;
 
 use super::access::Access;
 use super::failure::Failure;

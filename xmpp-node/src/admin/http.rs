@@ -2,7 +2,7 @@
 //!
 //! | Bound | Value |
 //! |---|---|
-//! | connections of one listener | 256; past it, see [`xmpp_admin_pages::server`] |
+//! | connections of one listener | 256; past it, see [`xmpp_net::http_server`] |
 //! | TLS handshake | 10 s |
 //! | header of a request, including the wait for it | 5 s, 64 KiB |
 //! | body of a request | [`xmpp_node_api::admin::Request::max_body_bytes`]; 10 s |
@@ -22,10 +22,10 @@ use tokio::net::unix::UCred;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use xmpp_admin_pages::Role;
-pub(super) use xmpp_admin_pages::server::Plain;
-use xmpp_admin_pages::server::{self, Handshake};
-pub use xmpp_admin_pages::server::{HANDSHAKE_TIMEOUT, HEADER_TIMEOUT, STOP_TIMEOUT};
 use xmpp_base::security::tls::{PeerIdentity, Tls};
+pub(super) use xmpp_net::http_server::Plain;
+use xmpp_net::http_server::{self, Handshake};
+pub use xmpp_net::http_server::{HANDSHAKE_TIMEOUT, HEADER_TIMEOUT, STOP_TIMEOUT};
 
 /// Connections of one listener at the same time. The operator, the command line and Prometheus need
 /// only a few.
@@ -116,5 +116,5 @@ pub(super) async fn serve<L: Listener, W: Handshake<L::Io, L::Addr, Caller = Cal
     router: Router,
     stop: CancellationToken,
 ) {
-    server::serve(listener, handshake, router, MAX_CONNECTIONS, stop).await;
+    http_server::serve(listener, handshake, router, MAX_CONNECTIONS, stop).await;
 }

@@ -13,7 +13,7 @@ use tokio::net::{TcpListener, UnixListener, UnixStream};
 /// # Errors
 /// The address is in use, or is not one of this host.
 pub async fn tcp(address: SocketAddr) -> io::Result<impl Listener<Addr = SocketAddr>> {
-    let listener = xmpp_admin_pages::server::listen(address, |address| {
+    let listener = xmpp_net::http_server::listen(address, |address| {
         let listener = std::net::TcpListener::bind(address)?;
         listener.set_nonblocking(true)?;
         TcpListener::from_std(listener)

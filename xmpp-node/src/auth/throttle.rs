@@ -43,11 +43,11 @@ use std::hash::BuildHasher as _;
 use std::time::Duration;
 
 use tokio::time::Instant;
-use xmpp_admin_pages::expiring::{Expires, Table};
 use xmpp_base::runtime::admission::Source;
 use xmpp_base::runtime::token_bucket::TokenBucket;
 use xmpp_base::system::RandomState;
 use xmpp_core::backoff;
+use xmpp_net::expiring::{Expires, Table};
 
 /// Entries of each table. If a table is full, a failure costs a pass over it: some microseconds,
 /// besides a TLS handshake.

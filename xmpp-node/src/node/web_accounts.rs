@@ -13,10 +13,11 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use secrecy::ExposeSecret as _;
 use tracing::warn;
-use xmpp_admin_pages::passwords::{self, Account, Change, write_private};
+use xmpp_admin_pages::passwords::{self, Account, Change};
 use xmpp_base::runtime::ticks;
 use xmpp_base::system;
 use xmpp_core::modules::web_accounts::{Record, records};
+use xmpp_files::private::write_private;
 
 use crate::node::Node;
 

@@ -26,8 +26,8 @@ use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
-use xmpp_admin_pages::log::Repeats;
 use xmpp_base::runtime::admission::{ConnectionPermit, Refused, Source};
+use xmpp_net::repeats::Repeats;
 use xmpp_node_api::status::ClientRefusalCause;
 
 use crate::federation::Federation;

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
-use xmpp_admin_pages::log::Repeats;
+use xmpp_net::repeats::Repeats;
 
 use super::Shared;
 use super::listener::{self, Port};

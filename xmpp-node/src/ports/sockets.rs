@@ -24,7 +24,7 @@ pub(crate) fn bind(address: SocketAddr, key: &str) -> anyhow::Result<TcpListener
         socket.bind(address)?;
         socket.listen(BACKLOG)
     };
-    xmpp_admin_pages::server::listen(address, open)
+    xmpp_net::http_server::listen(address, open)
         .with_context(|| format!("{key}: cannot listen on {address}"))
 }
 

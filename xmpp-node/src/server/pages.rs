@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use tokio_util::task::TaskTracker;
 use tracing::{error, info};
-use xmpp_admin_pages::server::Handshake;
 use xmpp_admin_pages::{Passwords, Site};
 use xmpp_base::runtime::workers::OnWorkers;
+use xmpp_net::http_server::Handshake;
 
 use super::spawn;
 use crate::admin;

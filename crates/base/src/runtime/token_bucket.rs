@@ -12,7 +12,7 @@
 use std::ops::{Add, Sub};
 use std::time::Duration;
 
-use xmpp_admin_pages::expiring::Expires;
+use xmpp_net::expiring::Expires;
 
 use tokio::time::Instant;
 

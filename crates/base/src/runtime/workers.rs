@@ -28,7 +28,7 @@ use std::task::{Context, Poll, Wake, Waker};
 use parking_lot::{Condvar, Mutex};
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
-use xmpp_admin_pages::server::Handshake;
+use xmpp_net::http_server::Handshake;
 
 use crate::runtime::source::Source;
 use crate::warn;

@@ -15,10 +15,10 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
-use xmpp_admin_pages::log::Repeats;
 use xmpp_base::system::HashMap;
 use xmpp_base::{debug, warn};
 use xmpp_core::backoff;
+use xmpp_net::repeats::Repeats;
 
 use super::connection::{Opened, Shared, drive};
 use super::dialer::Dialer;

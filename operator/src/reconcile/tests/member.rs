@@ -21,7 +21,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_util::sync::{CancellationToken, DropGuard};
-use xmpp_admin_pages::server::{Handshake, serve};
+use xmpp_net::http_server::{Handshake, serve};
 use xmpp_node_api::admin::ErasureTarget;
 
 use self::state::State;

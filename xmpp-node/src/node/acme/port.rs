@@ -1,7 +1,7 @@
 //! The port for HTTP-01 challenges (RFC 8555, 8.3), which is open only while ACME is enabled. It
 //! serves nothing else.
 //!
-//! Bounds: [`MAX_CONNECTIONS`] for each address, and those of [`xmpp_admin_pages::server`].
+//! Bounds: [`MAX_CONNECTIONS`] for each address, and those of [`xmpp_net::http_server`].
 
 use std::collections::BTreeMap;
 use std::io;
@@ -18,8 +18,8 @@ use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
-use xmpp_admin_pages::server::{self, Plain};
 use xmpp_core::modules::acme;
+use xmpp_net::http_server::{self, Plain};
 use xmpp_node_api::config::floating_listeners;
 
 use super::check;
@@ -77,7 +77,7 @@ async fn serve_at(
     bind: fn(SocketAddr) -> io::Result<TcpListener>,
 ) {
     let listener = loop {
-        let error = match server::listen(address, bind) {
+        let error = match http_server::listen(address, bind) {
             Ok(listener) => break listener,
             Err(error) => error,
         };
@@ -97,7 +97,7 @@ async fn serve_at(
     let stop = node.stop.child_token();
     let _guard = stop.clone().drop_guard();
     let routes = Router::new().route(&format!("{}{{token}}", check::PATH), get(respond));
-    server::serve(
+    http_server::serve(
         listener,
         Plain(()),
         routes.with_state(node),

@@ -7,7 +7,7 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
-use xmpp_admin_pages::Counts;
+use xmpp_node_api::admin_pages::{Counts, MAX_CONNECTIONS, MAX_SESSIONS, REFUSED};
 
 use super::signed;
 
@@ -27,7 +27,7 @@ struct Reason {
 impl Default for WebMetrics {
     fn default() -> Self {
         let refused = Family::<Reason, Counter>::default();
-        for reason in xmpp_admin_pages::site::REFUSED {
+        for reason in REFUSED {
             drop(refused.get_or_create(&Reason { reason }));
         }
         Self {
@@ -70,9 +70,6 @@ impl WebMetrics {
 
 /// Bounds of the pages, for `xmpp_limit`.
 pub(super) const LIMITS: [(&str, u64); 2] = [
-    (
-        "web_connections",
-        xmpp_admin_pages::site::MAX_CONNECTIONS as u64,
-    ),
-    ("web_sessions", xmpp_admin_pages::MAX_SESSIONS as u64),
+    ("web_connections", MAX_CONNECTIONS as u64),
+    ("web_sessions", MAX_SESSIONS as u64),
 ];

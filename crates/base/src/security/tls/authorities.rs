@@ -29,7 +29,7 @@ use rustix::process::geteuid;
 use rustls::pki_types::CertificateDer;
 use serde::{Deserialize, Serialize};
 use x509_parser::prelude::{FromDer as _, X509Certificate};
-use xmpp_admin_pages::passwords::write_private;
+use xmpp_files::private::write_private;
 use xmpp_files::{bounded, pem};
 use xmpp_net::issue::{Facts, set_validity};
 use xmpp_node_api::admin::Secret;

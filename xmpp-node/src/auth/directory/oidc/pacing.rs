@@ -15,10 +15,10 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout};
-use xmpp_admin_pages::expiring::{Expires, Table};
 use xmpp_base::runtime::token_bucket::TokenBucket;
 use xmpp_base::runtime::workers::Requester;
 use xmpp_base::system::RandomState;
+use xmpp_net::expiring::{Expires, Table};
 
 /// The limits of all addresses for one domain.
 #[derive(Default)]

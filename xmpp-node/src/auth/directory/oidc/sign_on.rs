@@ -19,9 +19,9 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 use tokio::time::Instant;
 use tracing::warn;
-use xmpp_admin_pages::expiring::{Expires, Table};
 use xmpp_base::runtime::workers::Requester;
 use xmpp_base::system::RandomState;
+use xmpp_net::expiring::{Expires, Table};
 use xmpp_node_api::admin::{DirectoryFault, Secret};
 use xmpp_node_api::status::ClientRefusalCause;
 

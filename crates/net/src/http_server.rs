@@ -1,4 +1,4 @@
-//! A bounded HTTP/1.1 server for the web pages, the admin API and the metrics.
+//! A bounded HTTP/1.1 server for the administration pages, the admin API and the metrics.
 //!
 //! The [`Handshake`] of the caller turns a connection into a stream, with or without TLS. What it
 //! learns about the client is attached to every request as an extension.
@@ -9,6 +9,8 @@
 //! | TLS handshake | 10 s |
 //! | header of a request, waiting for it included | 5 s, 64 KiB |
 //! | requests under way at a stop | 5 s |
+
+mod permits;
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -28,7 +30,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::permits::{ConnectionLimiter, ConnectionPermit};
+use self::permits::{ConnectionLimiter, ConnectionPermit};
 
 /// The largest header of a request, in bytes.
 pub const MAX_HEADER_BYTES: usize = 64 * 1024;
@@ -45,7 +47,7 @@ pub const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 /// Extension of a long-lived response, whose connection keeps its permit until the end. Callers
 /// must limit the number of such responses.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct LongLived;
+pub struct LongLived;
 
 /// Listens at an address with `bind`. `[::]` means all addresses, also on a host without IPv6.
 ///
