@@ -33,7 +33,7 @@ use kube::{Api, Client, Resource, ResourceExt as _};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 use tracing::{debug, warn};
-use xmpp_core::backoff;
+use xmpp_protocol::backoff;
 
 pub use self::bridges::{BridgeRole, BridgeWatch};
 use crate::crd::{Gap, OwnKind, Tolerant, XmppCluster, XmppClusterStatus};

@@ -4,7 +4,7 @@
 //! requests would stop halfway.
 
 use xmpp_admin::connection::AdminClient;
-use xmpp_core::router::Level;
+use xmpp_rules::Level;
 
 use crate::Failure;
 

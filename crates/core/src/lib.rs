@@ -25,9 +25,6 @@ pub use xmpp_protocol::{
 };
 use xmpp_protocol::{data_form, tag};
 
-pub mod similar;
-pub mod wire_text;
-
 pub mod stream;
 
 pub mod router;

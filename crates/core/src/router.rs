@@ -101,8 +101,8 @@ pub use entry::packing::StanzaPacker;
 pub use entry::{BatchBuilder, ChunkHeader, check_chunk, sessions_of, stamp_of};
 pub use format::{Added, Merged};
 pub use ledger::Ledger;
+pub use level::Leveled;
 pub(crate) use level::levels;
-pub use level::{Level, Leveled, Newer};
 pub use quota::{Budget, LimitChange};
 use routes::Routes;
 pub use routes::{
@@ -127,6 +127,7 @@ pub use users::anonymous::{AnonymousUser, ConferenceClaims, TokenClaims};
 pub use users::map::UserTotals;
 pub use users::offline::Offline;
 pub use xmpp_protocol::MAX_DOMAINS;
+pub use xmpp_rules::{Level, Newer};
 
 /// The position of a stanza in the log: the index of the entry, and the offset in that entry.
 pub(crate) type Position = (u64, u32);

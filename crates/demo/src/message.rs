@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use callbridge::{Incoming, responder};
-use xmpp_core::framer::Element;
-use xmpp_core::stanza::Kind;
+use xmpp_protocol::framer::Element;
+use xmpp_protocol::stanza::Kind;
 
 /// A stanza that a bridge received.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -88,7 +88,7 @@ fn body(message: &Element) -> Option<(u64, Duration)> {
 
 #[cfg(test)]
 mod tests {
-    use xmpp_core::framer::{Frame, Framer, Limits};
+    use xmpp_protocol::framer::{Frame, Framer, Limits};
 
     use super::*;
 

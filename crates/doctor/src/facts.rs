@@ -5,11 +5,11 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use xmpp_core::error::StreamCondition;
 use xmpp_node_api::admin::{DirectoryReport, FederationTrial, GroupDetails, WebAccount};
 use xmpp_node_api::config::ValidationError;
 use xmpp_node_api::status::{FederatedName, NodeStatus, RelayStatus};
 use xmpp_node_api::time::Timestamp;
+use xmpp_protocol::error::StreamCondition;
 
 pub use xmpp_net::certificate::Certificate;
 

@@ -1,8 +1,8 @@
 //! The limits that the group of all users, or the room of a group, has reached.
 
-use xmpp_core::modules::shared_roster::MAX_MEMBERS;
-use xmpp_core::router::Level;
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
+use xmpp_rules::limits::MAX_GROUP_MEMBERS;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
@@ -37,7 +37,7 @@ fn full_group(domain: &str, name: &str, gives_rooms: bool) -> Finding {
 
     let object = format!("group {name} of {domain}");
     let what = format!(
-        "the {object} has the maximum of {MAX_MEMBERS} shared contacts, so further users get {effect}"
+        "the {object} has the maximum of {MAX_GROUP_MEMBERS} shared contacts, so further users get {effect}"
     );
     Finding::new(Code::GroupFull, severity, object, what).with_fix(fix)
 }

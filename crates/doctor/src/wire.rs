@@ -1,7 +1,7 @@
 //! A minimal XMPP stream for tests of a server: headers, elements and stream errors, but no
 //! stanzas.
 //!
-//! Bounds: elements of at most 256 KiB (`xmpp_core::framer::Limits`). Callers set the timeouts.
+//! Bounds: elements of at most 256 KiB (`xmpp_protocol::framer::Limits`). Callers set the timeouts.
 
 use std::fmt;
 use std::sync::Arc;
@@ -12,11 +12,11 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
-use xmpp_core::error::StreamCondition;
-use xmpp_core::framer::{Element, Frame, Framer, Limits, StreamHeader};
-use xmpp_core::ns;
-use xmpp_core::xml::stream_header;
 use xmpp_net::tls::{Judge, Shown, Verifier, provider};
+use xmpp_protocol::error::StreamCondition;
+use xmpp_protocol::framer::{Element, Frame, Framer, Limits, StreamHeader};
+use xmpp_protocol::ns;
+use xmpp_protocol::xml::stream_header;
 
 use crate::facts::Certificate;
 

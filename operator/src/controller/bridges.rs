@@ -22,7 +22,7 @@ use kube::{Api, Client, ResourceExt as _};
 use tokio::sync::broadcast;
 use tokio::time::sleep;
 use tracing::{debug, warn};
-use xmpp_core::backoff;
+use xmpp_protocol::backoff;
 
 use self::bindings::Binder;
 pub use self::bindings::BridgeRole;

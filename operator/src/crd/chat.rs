@@ -7,7 +7,7 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
-use xmpp_core::modules::muc::Switch;
+use xmpp_rules::switch::Switch;
 
 use super::domains::OBJECT;
 use super::{CaRef, ClientsSpec, IngressSpec, S3Spec, WebSocketSpec, XmppClusterSpec};

@@ -3,7 +3,7 @@
 //! Without that field, a member reserves little, since most clusters are small. If it serves
 //! clients, its memory limit still fits the default size.
 
-use xmpp_core::modules::sizing::Size;
+use xmpp_rules::size::Size;
 
 use super::XmppClusterSpec;
 use crate::model::quantity;

@@ -21,7 +21,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use xmpp_core::backoff;
+use xmpp_protocol::backoff;
 
 use super::repair::join_is_stuck;
 use crate::members::view::{Containers, Group, Pod, View};

@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Application, ApprovalHook, Request, Secret, Webhook};
+use xmpp_rules::Level;
 
 use super::bridges::OVERLAP_WINDOW;
 use super::level::ClusterLevel;

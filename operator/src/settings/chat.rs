@@ -10,10 +10,10 @@ mod tests;
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use xmpp_core::modules::muc::Switch;
-use xmpp_core::modules::upload::retention::FOLLOW_ARCHIVE;
 use xmpp_node_api::admin::{Chat, Request, Upload, UploadBucket};
 use xmpp_node_api::status::StoreBackend;
+use xmpp_rules::file_retention::FOLLOW_ARCHIVE;
+use xmpp_rules::switch::Switch;
 
 pub use self::store::{lasting_store_problem, store_condition};
 use super::sources::{self, value};

@@ -16,11 +16,11 @@ mod tests;
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{
     Directory, Domain, DomainPart, JitsiLogin, Request, RoomService, RoomSettings, TokenKeys,
     Tokens,
 };
+use xmpp_rules::Level;
 
 use self::directory::directory;
 pub(crate) use self::jitsi::request as jitsi_request;

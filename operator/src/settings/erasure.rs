@@ -5,9 +5,9 @@
 //! what lies beyond a shorter retention, out of service, and keep its data for the grace period.
 //! While their level has no grace period, the operator holds the erasure back.
 
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErasureStatus, ErasureTarget, Request};
 use xmpp_node_api::shell::word;
+use xmpp_rules::Level;
 
 use crate::crd::XmppClusterSpec;
 use crate::model::Verdict;

@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use xmpp_core::jid::Jid;
-use xmpp_core::router::Level;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{
     Federation, FederationChange, FederationMode, FederationPolicy, RemoteAddress,
 };
 use xmpp_node_api::status::NodeStatus;
+use xmpp_protocol::jid::Jid;
+use xmpp_rules::Level;
 
 use super::level::ClusterLevel;
 use super::sources;

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use xmpp_core::jid::Jid;
 use xmpp_node_api::admin::Request;
+use xmpp_protocol::jid::Jid;
 
 use super::domains::jitsi_request;
 use super::erasure::some_of;

@@ -1,8 +1,8 @@
 //! Decides whether the cluster's level allows a field, and says what raises the level. Pure.
 
-use xmpp_core::router::Level;
 use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
 
 use crate::model::Problem;
 use crate::model::names::Names;

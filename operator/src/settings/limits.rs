@@ -6,10 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use xmpp_core::modules::sizing::Size;
 use xmpp_node_api::admin::{ClusterLimits, LimitChange};
 use xmpp_node_api::config::Limits;
 use xmpp_node_api::status::SizeStatus;
+use xmpp_rules::size::Size;
 
 use crate::api::quantity;
 use crate::crd::XmppClusterSpec;

@@ -3,7 +3,8 @@
 use super::accounts::{admit, jid};
 use super::any_domain::Clients;
 use super::*;
-use xmpp_core::modules::shared_roster::{self, MAX_MEMBERS, Membership};
+use xmpp_core::modules::shared_roster::{self, Membership};
+use xmpp_rules::limits::MAX_GROUP_MEMBERS;
 
 pub(super) fn set(name: &str, groups: &[&str]) -> Command<'static> {
     let membership = Membership::new(
@@ -170,7 +171,7 @@ fn rfc_6121_2_6_each_change_among_colleagues_gives_a_new_version() {
 fn a_full_group_takes_nobody_more() {
     let mut clients = Clients::new(&[]);
     // The harness would check the whole state after each of these commands.
-    let commands = (0..=MAX_MEMBERS).flat_map(|at| {
+    let commands = (0..=MAX_GROUP_MEMBERS).flat_map(|at| {
         [
             admit(&format!("u{at}"), None, "s"),
             set(&format!("u{at}"), &["all"]),
@@ -182,5 +183,8 @@ fn a_full_group_takes_nobody_more() {
     let has = |at: usize| {
         shared_roster::membership(&clients.harness.router, &format!("u{at}@{DOMAIN}")).is_some()
     };
-    assert_eq!([has(MAX_MEMBERS - 1), has(MAX_MEMBERS)], [true, false]);
+    assert_eq!(
+        [has(MAX_GROUP_MEMBERS - 1), has(MAX_GROUP_MEMBERS)],
+        [true, false]
+    );
 }

@@ -4,13 +4,14 @@ mod crowd;
 
 use super::rooms::{Fixture, ROOM, client, full, session};
 use super::*;
-use xmpp_core::modules::sleep::{self, DEFAULT_DETACH_SECONDS, DEFAULT_TIMEOUT};
+use xmpp_core::modules::sleep::{self, DEFAULT_DETACH_SECONDS};
 use xmpp_core::modules::{archive, push};
+use xmpp_rules::limits::DEFAULT_SLEEP_TIMEOUT;
 
 const BOB: &str = "bob@example.test";
 const APP_SERVER: u128 = 99;
 const ENABLE: &str = "<enable xmlns='urn:xmpp:push:0' jid='a.example.test' node='n'/>";
-const DAYS: u64 = DEFAULT_TIMEOUT as u64;
+const DAYS: u64 = DEFAULT_SLEEP_TIMEOUT as u64;
 /// A message for which `push` sends no notification.
 const RECEIPT: &str = "<received xmlns='urn:xmpp:receipts' id='r'/>";
 

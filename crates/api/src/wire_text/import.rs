@@ -1,7 +1,7 @@
 //! Why a node skips imported data: values of [`LeftOut::reason`](crate::admin::transfer::LeftOut).
 //!
 //! A phrase may be followed by a colon and its cause. The router's own phrases are in
-//! `xmpp_core::wire_text`.
+//! `xmpp_rules::wire_text`.
 
 #![expect(missing_docs, reason = "each phrase describes itself")]
 

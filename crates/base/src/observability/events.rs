@@ -253,7 +253,7 @@ fn millis(duration: Duration) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use xmpp_core::error::StreamCondition;
+    use xmpp_protocol::error::StreamCondition;
 
     use super::*;
 

@@ -33,10 +33,10 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
-use xmpp_core::error::StanzaCondition;
 use xmpp_core::stream::server::Dropped;
 use xmpp_node_api::config::{Clients, Limits};
 use xmpp_node_api::status::{ClientRefusalCause, Ledger, MemberRole, NodeRole, NodeStatus};
+use xmpp_protocol::error::StanzaCondition;
 
 use self::clocks::ClockMetrics;
 use self::domains::DomainMetrics;

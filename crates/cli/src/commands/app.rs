@@ -9,10 +9,10 @@ mod warnings;
 use clap::Subcommand;
 use xmpp_admin::connection::AdminClient;
 use xmpp_admin::nearest::instead;
-use xmpp_core::router::Level;
 use xmpp_doctor::Platform;
 use xmpp_node_api::admin::{Application, ApplicationState, Request, call};
 use xmpp_node_api::shell::word;
+use xmpp_rules::Level;
 
 use self::events::Events;
 pub(crate) use self::events::is_transient;

@@ -10,10 +10,10 @@ use clap::Subcommand;
 use serde_json::json;
 use xmpp_admin::connection::AdminClient;
 use xmpp_admin::progress::say;
-use xmpp_core::modules::upload::retention::{self, FOLLOW_ARCHIVE, FOREVER};
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Chat, ErasureTarget, PubsubChange, Request, Upload, UploadState, call};
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
+use xmpp_rules::file_retention::{self, FOLLOW_ARCHIVE, FOREVER};
 
 use self::options::Options;
 pub(super) use self::options::{Setting, days};
@@ -96,7 +96,7 @@ impl ChatCommand {
         // Lower levels cannot store that somebody has chosen the days of their default.
         let is_retention_temporary = level < Level::FILES_FOLLOW_ARCHIVE
             && options.as_ref().and_then(|it| it.file_days())
-                == Some(retention::EARLIER_DEFAULT_DAYS);
+                == Some(file_retention::EARLIER_DEFAULT_DAYS);
 
         let (wanted, kept, text) = match options {
             Some(options) => {
@@ -121,7 +121,7 @@ impl ChatCommand {
                 if let Some(files) = wanted.upload.as_mut().filter(|it| it.own_days().is_none())
                     && level < Level::FILES_FOLLOW_ARCHIVE
                 {
-                    files.days = retention::EARLIER_DEFAULT_DAYS;
+                    files.days = file_retention::EARLIER_DEFAULT_DAYS;
                 }
 
                 // The node names the invalid field, so there is nothing to confirm.
@@ -218,7 +218,7 @@ fn shortened(before: &Chat, upload: Option<&Upload>, wanted: &Chat) -> Vec<Erasu
         .archive_days
         .filter(|days| before.archive_days.is_none_or(|old| *days < old));
     let file_days = |files: &Upload, chat: &Chat| {
-        (files.own_days()).unwrap_or_else(|| retention::following(chat.archive_days))
+        (files.own_days()).unwrap_or_else(|| file_retention::following(chat.archive_days))
     };
     let kept = upload.map_or(FOREVER, |it| file_days(it, before));
     let files = wanted.upload.as_ref().or(upload);

@@ -14,7 +14,6 @@ use xmpp_admin_pages::{Role, passwords};
 use xmpp_base::runtime::cgroup;
 use xmpp_base::security::tls::authorities::{Authorities, DOMAIN_CA, NodeKey};
 use xmpp_base::security::tls::{self, ComponentFiles};
-use xmpp_core::modules::sizing::Size;
 use xmpp_doctor::records::https_host;
 use xmpp_net::issue::Facts;
 use xmpp_net::secret::new_secret;
@@ -23,6 +22,7 @@ use xmpp_node_api::admin::{
     AcmeStatus, Certificate, Chat, Domain, Invitation, Invite, Request, Secret, Upload, WebRole,
 };
 use xmpp_node_api::config::validate_served_domain;
+use xmpp_rules::size::Size;
 
 use crate::commands::restore::begun;
 use crate::commands::{acme, cluster, invite};

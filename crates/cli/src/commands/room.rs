@@ -9,9 +9,8 @@ mod shown;
 
 use clap::Subcommand;
 use xmpp_admin::connection::AdminClient;
-use xmpp_core::modules::muc::Switch;
-use xmpp_core::router::Leveled;
 use xmpp_node_api::admin::{ErasureTarget, MAX_PAGE, Request, RoomSettings, Rooms, Search, call};
+use xmpp_rules::switch::Switch;
 
 use self::change::Change;
 use self::review::Review;

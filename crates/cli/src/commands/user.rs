@@ -10,9 +10,9 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use xmpp_admin::connection::AdminClient;
-use xmpp_core::jid::Jid;
 use xmpp_node_api::admin::{Request, Secret};
 use xmpp_node_api::dns_name;
+use xmpp_protocol::jid::Jid;
 
 mod groups;
 mod holdings;

@@ -7,8 +7,8 @@ use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 use xmpp_admin::connection::{AdminClient, ClientError};
 use xmpp_admin_pages::{Role, passwords};
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErrorCode, Request, Secret, WebAccount, WebRole, call};
+use xmpp_rules::Level;
 
 use crate::commands::user::new_password;
 use crate::target::Target;

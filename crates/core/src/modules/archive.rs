@@ -36,6 +36,7 @@ pub(super) mod rules;
 pub(super) mod transfer;
 
 use serde::{Deserialize, Serialize};
+use xmpp_rules::limits::DEFAULT_DAILY_BYTES;
 
 pub use self::deletion::{FoundMessage, Removal, Remover, StoredMessage};
 pub(super) use self::deletion::{
@@ -51,7 +52,6 @@ pub use self::rename::message_of;
 pub use self::transfer::{id_of, name_author};
 use super::erasure::{self, Step};
 use super::muc::{self, RoomEvent};
-pub use super::shares::DEFAULT_DAILY_BYTES;
 use super::store::{
     self, Change, Collection, Completion, Content, Deferred, Lookup, Owners, Page, Rows,
 };

@@ -282,7 +282,7 @@ impl Tally {
             (MAX_BLOCKED_JIDS, MAX_LIST_BYTES),
         );
         fits.then_some(())
-            .ok_or(crate::wire_text::BLOCKLIST_TOO_LARGE)
+            .ok_or(xmpp_rules::wire_text::BLOCKLIST_TOO_LARGE)
     }
 }
 

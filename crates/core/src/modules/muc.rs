@@ -124,6 +124,8 @@ pub(super) mod transfer;
 
 use std::borrow::Cow;
 
+pub use xmpp_rules::switch::Switch;
+
 pub(super) use self::admin::{MAX_CHANGES, change_affiliation};
 use self::blocking::{hide_blocked, show_unblocked};
 pub use self::commands::{Command, RoomChange, RoomUpdate};
@@ -158,16 +160,14 @@ pub use self::services::{MAX_SERVICES, RoomService, ServicePolicy};
 pub use self::settings::RoomSettings;
 use self::state::Rooms;
 pub(super) use self::stored_history::{IDLE_AFTER, offload_history};
+pub use self::switches::Switches;
 pub(super) use self::switches::set_switch;
-pub use self::switches::{Switch, SwitchInfo, Switches};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Access, Entity, Envelope, Event, Fact, Info, Module, Outcome, RenameObstacle};
 use crate::router::{ConfigureError, Digest, Effects, Item, Level, Router, SessionId, Tally};
 use crate::stanza::{Kind, RoutedStanza};
 
-/// The lowest limit on the number of rooms.
-pub const LOWEST_ROOM_LIMIT: usize = 10_000;
 /// Occupants of a room.
 pub(crate) const MAX_OCCUPANTS: u32 = 1000;
 /// Rooms in which one address may be at the same time.

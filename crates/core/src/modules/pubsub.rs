@@ -35,12 +35,13 @@ mod state;
 pub mod transfer;
 
 use serde::{Deserialize, Serialize};
+pub use xmpp_rules::pubsub::address;
 
 pub use self::node::{Affiliation, Node, NodeId};
 pub use self::orders::{Action, Order};
 use self::retrieval::from_service;
 use self::settings::lists;
-pub use self::settings::{Settings, address, serves, services, settings};
+pub use self::settings::{Settings, serves, services, settings};
 use self::state::State;
 pub use self::state::{all_nodes, naming, node, nodes, nodes_after};
 use super::pep::config::Config;

@@ -4,7 +4,7 @@
 //! Their items are stored nowhere, since a group of a thousand would have a million. `roster` lays
 //! them over what a user has stored.
 //!
-//! Bounds: a group belongs to one domain, and has [`MAX_MEMBERS`] members. A user is in
+//! Bounds: a group belongs to one domain, and has [`MAX_GROUP_MEMBERS`] members. A user is in
 //! [`MAX_GROUPS_PER_USER`] groups, and in one *automatic* group, which the module `groups` assigns.
 
 mod sources;
@@ -13,6 +13,7 @@ mod state;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use xmpp_rules::limits::MAX_GROUP_MEMBERS;
 
 pub use self::sources::{Grants, Source, Sources, grants, sources};
 pub(super) use self::sources::{change_grants, set_by_hand, set_fitting, set_grants};
@@ -23,8 +24,6 @@ use crate::module::{Event, Module};
 use crate::router::{ConfigureError, Effects, Level, Position, Router, levels};
 use crate::user_list::MAX_TEXT_BYTES;
 
-/// The most members of a group. Each log-in of one of them sends a presence to all others.
-pub const MAX_MEMBERS: usize = 1000;
 /// The most groups of a user.
 pub const MAX_GROUPS_PER_USER: usize = 16;
 
@@ -66,14 +65,14 @@ impl Membership {
                 && !it.contains(|it: char| it.is_control() || matches!(it, '\u{fffe}' | '\u{ffff}'))
         };
         if groups.len() > MAX_GROUPS_PER_USER {
-            Err(crate::wire_text::TOO_MANY_GROUPS)
+            Err(xmpp_rules::wire_text::TOO_MANY_GROUPS)
         } else if is_text(name) && groups.iter().all(|it| is_text(it) && !it.is_empty()) {
             Ok(Self {
                 name: name.to_owned(),
                 groups,
             })
         } else {
-            Err(crate::wire_text::INVALID_GROUP_NAME)
+            Err(xmpp_rules::wire_text::INVALID_GROUP_NAME)
         }
     }
 
@@ -96,7 +95,7 @@ pub fn membership<'a>(router: &'a Router, user: &str) -> Option<&'a Membership> 
 /// Whether the user with this bare JID is in a group, or could be added to it.
 pub fn has_capacity(router: &Router, user: &str, name: &str) -> bool {
     let group = BareJid::of(user).and_then(|user| group(router, user, name));
-    group.is_none_or(|it| it.members.len() < MAX_MEMBERS || it.members.get(user).is_some())
+    group.is_none_or(|it| it.members.len() < MAX_GROUP_MEMBERS || it.members.get(user).is_some())
 }
 
 /// All groups of the user with this bare JID, including the automatic one.

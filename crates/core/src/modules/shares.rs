@@ -11,6 +11,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use xmpp_rules::limits::DEFAULT_DAILY_BYTES;
 
 pub(super) use self::disk::has_disk_space_for_files;
 pub use self::disk::{Disk, disk_report, needs_disk_reports};
@@ -28,9 +29,6 @@ const DAY: u64 = 86_400_000;
 /// The daily quotas of all guests together. Those from one address have one, so they cannot silence
 /// the others.
 const GUEST_QUOTAS: u64 = 4;
-/// The default quota: about 100 000 short messages. Without a quota, one user could fill the disks
-/// of all members within an hour.
-pub const DEFAULT_DAILY_BYTES: u64 = 100 << 20;
 /// The default quota of an application's user, who writes to many people.
 const DEFAULT_APPLICATION_DAILY_BYTES: u64 = 1 << 30;
 /// The addresses of guests share this many counters.

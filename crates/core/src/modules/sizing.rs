@@ -1,11 +1,8 @@
 //! Stores the expected number of users, from which [`Size`] derives the default limits and budgets.
 
-mod size;
-
 use serde::{Deserialize, Serialize};
+use xmpp_rules::size::Size;
 
-pub(crate) use self::size::BUDGET_SHARE;
-pub use self::size::Size;
 use crate::module::{Module, Stored};
 use crate::router::{ConfigureError, Digest, Effects, Level, ModuleCommand, Router, levels};
 

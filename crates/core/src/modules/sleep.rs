@@ -23,6 +23,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
+use xmpp_rules::limits::DEFAULT_SLEEP_TIMEOUT;
 
 use super::{presence, push, roster};
 use crate::jid::BareJid;
@@ -34,8 +35,6 @@ use crate::router::{
 };
 use crate::stanza::Kind;
 
-/// The default of [`timeout`], in seconds.
-pub const DEFAULT_TIMEOUT: u32 = 72 * 3600;
 /// [`Session::detach_seconds`] of a session with the default resumption timeout. No session is
 /// granted exactly this time, so it differs from ten minutes that an administrator has set.
 pub const DEFAULT_DETACH_SECONDS: u32 = 601;
@@ -182,7 +181,7 @@ impl Module for Sleep {
 
 /// How many seconds a session with a push registration waits, if an administrator has set that; 0
 /// disables sleeping. By default, sessions with [`DEFAULT_DETACH_SECONDS`] wait for
-/// [`DEFAULT_TIMEOUT`], and others do not sleep.
+/// [`DEFAULT_SLEEP_TIMEOUT`], and others do not sleep.
 pub fn timeout(router: &Router) -> Option<u32> {
     router.state(THIS).timeout
 }
@@ -223,7 +222,8 @@ pub(crate) fn on_detached(cx: &mut Effects<'_>, id: SessionId) {
     let Some(session) = cx.session(id).filter(|_| can_sleep(cx, id)) else {
         return;
     };
-    let default = (session.detach_seconds == DEFAULT_DETACH_SECONDS).then_some(DEFAULT_TIMEOUT);
+    let default =
+        (session.detach_seconds == DEFAULT_DETACH_SECONDS).then_some(DEFAULT_SLEEP_TIMEOUT);
     let Some(seconds) = timeout(cx).or(default) else {
         return;
     };

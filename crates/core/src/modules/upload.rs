@@ -12,7 +12,7 @@
 mod deletion;
 mod file;
 mod links;
-pub mod retention;
+mod retention;
 mod service;
 mod slots;
 pub(crate) mod uploaders;
@@ -21,6 +21,7 @@ mod usage;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use xmpp_rules::file_retention::FOREVER;
 
 pub use self::deletion::{bridge_of, is_owner};
 pub(super) use self::deletion::{delete, withdraw};
@@ -373,11 +374,7 @@ impl Module for Upload {
 
     fn expiry(state: &Uploads) -> Option<u64> {
         let days = state.settings.as_ref()?.days;
-        let oldest = state
-            .days
-            .keys()
-            .next()
-            .filter(|_| days != retention::FOREVER);
+        let oldest = state.days.keys().next().filter(|_| days != FOREVER);
         oldest.map(|day| (u64::from(*day) + u64::from(days) + 1) * DAY)
     }
 

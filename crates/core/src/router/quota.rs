@@ -15,6 +15,8 @@
 //! `legacy::quota` has the rules of old levels.
 
 use serde::{Deserialize, Serialize};
+use xmpp_rules::size::BUDGET_SHARE;
+use xmpp_rules::size::Size;
 
 use super::sessions::item::cost_of;
 use super::sessions::queue::{Gone, Load};
@@ -24,7 +26,6 @@ use super::{
 };
 use crate::jid::BareJid;
 use crate::module::{Listed, Module};
-use crate::modules::sizing::{BUDGET_SHARE, Size};
 use crate::modules::{each_module, sizing};
 use crate::stanza::RoutedStanza;
 

@@ -1,7 +1,7 @@
 //! Findings about users and rooms whose names most apps change, such as `weiß` into `weiss`.
 
-use xmpp_core::jid::{BareJid, changed_by_nodeprep};
 use xmpp_node_api::status::UnusableName;
+use xmpp_protocol::jid::{BareJid, changed_by_nodeprep};
 
 use crate::code::Code;
 use crate::facts::Facts;

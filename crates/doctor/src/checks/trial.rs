@@ -1,7 +1,7 @@
 //! Reports the step in which a bridge fails, for each server.
 
-use xmpp_core::error::StreamCondition;
 use xmpp_node_api::shell::word;
+use xmpp_protocol::error::StreamCondition;
 
 use super::zone;
 use crate::code::Code;

@@ -8,10 +8,10 @@ use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
-use xmpp_core::error::StreamCondition;
-use xmpp_core::ns;
-use xmpp_core::xml::element;
 use xmpp_net::tls::unchecked_name;
+use xmpp_protocol::error::StreamCondition;
+use xmpp_protocol::ns;
+use xmpp_protocol::xml::element;
 
 use crate::facts::{Certificate, Reach, Service};
 use crate::trust;

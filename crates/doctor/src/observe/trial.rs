@@ -12,9 +12,9 @@ use rustls::RootCertStore;
 use rustls::pki_types::ServerName;
 use secrecy::{ExposeSecret as _, SecretString};
 use tokio::time::timeout;
-use xmpp_core::error::StreamCondition;
-use xmpp_core::xml::element;
-use xmpp_core::{handshake, ns};
+use xmpp_protocol::error::StreamCondition;
+use xmpp_protocol::xml::element;
+use xmpp_protocol::{handshake, ns};
 
 use super::ports::{ANSWER_TIMEOUT, connect};
 use crate::facts::{Attempt, Distrust, Outcome, Trial};

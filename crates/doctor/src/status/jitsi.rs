@@ -2,10 +2,10 @@
 //! and ports for both and for browsers. An installation may also store or show more than Jitsi's
 //! Prosody does.
 
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{JitsiStatus, Videobridge};
 use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity, node_object};

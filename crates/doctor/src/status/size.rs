@@ -1,7 +1,7 @@
 //! The finding about a member that has too little memory for the size of the cluster.
 
-use xmpp_core::modules::sizing::Size;
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::size::Size;
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity, node_object};

@@ -11,9 +11,9 @@
 mod adoption;
 mod import;
 
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::call;
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
 
 pub(in crate::reconcile) use self::adoption::condition;
 use crate::api::to_json;

@@ -1,7 +1,7 @@
 //! Resources, limits and budgets follow `spec.expectedUsers`, or a condition says why not.
 
 use serde_json::Value;
-use xmpp_core::modules::sizing::Size;
+use xmpp_rules::size::Size;
 
 use super::domains::requests;
 use super::member::Member;

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde_json::Value;
-use xmpp_core::router::Level;
+use xmpp_rules::Level;
 
 use super::domains::{requests, secret};
 use super::jitsi::install;

@@ -32,10 +32,10 @@ mod web;
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 
-use xmpp_core::router::Level;
 use xmpp_doctor::Platform;
 use xmpp_node_api::admin::ErasureTarget;
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
 
 pub(in crate::reconcile) use self::applications::applications_wait;
 pub(in crate::reconcile) use self::domains::Trials;

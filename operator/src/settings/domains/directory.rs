@@ -1,8 +1,8 @@
 //! Turns the directory of a domain, with the Secrets that it names, into its settings for the
 //! leader.
 
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Directory, Hook, JitsiLogin, Ldap, LdapTls, Oidc, Request, Secret};
+use xmpp_rules::Level;
 
 use super::value;
 use crate::crd::{DirectorySpec, LdapTlsKind, TokenKeyRef};

@@ -12,7 +12,6 @@ use base64::prelude::BASE64_STANDARD;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use tokio::time::sleep;
 use xmpp_admin::connection::ClientError;
-use xmpp_core::modules::sizing::Size;
 use xmpp_node_api::admin::transfer::{
     Contact, Import, Message, PepItem, PepNode, Record, RecordData, RoomData, ScramKeys, UserData,
 };
@@ -20,6 +19,7 @@ use xmpp_node_api::admin::{
     AffiliationName, Chat, ErrorCode, LimitChange, Request, RoomSettings, Secret, call,
 };
 use xmpp_node_api::time::Timestamp;
+use xmpp_rules::size::Size;
 use xmpp_tests::crowd::user;
 use xmpp_tests::lab::{Lab, within};
 

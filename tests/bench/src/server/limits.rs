@@ -1,7 +1,7 @@
 //! The limits of our nodes for users and connections.
 
-use xmpp_core::modules::sizing::Size;
 use xmpp_node_api::config::Config;
+use xmpp_rules::size::Size;
 
 use crate::crowd::room;
 

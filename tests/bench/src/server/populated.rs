@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use anyhow::{Context as _, Result};
 use tokio::sync::OnceCell;
-use xmpp_core::modules::sizing::Size;
+use xmpp_rules::size::Size;
 use xmpp_tests::client::Clients;
 use xmpp_tests::crowd::PASSWORD;
 

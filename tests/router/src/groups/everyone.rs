@@ -3,7 +3,8 @@
 use super::*;
 use crate::accounts::admit;
 use xmpp_core::modules::accounts::{Command as Account, DisabledBy};
-use xmpp_core::modules::shared_roster::{MAX_MEMBERS, members_of};
+use xmpp_core::modules::shared_roster::members_of;
+use xmpp_rules::limits::MAX_GROUP_MEMBERS;
 
 fn everyone(name: &str, is_on: bool) -> groups::Command {
     groups::Command::Put(Change {
@@ -99,13 +100,13 @@ fn turning_it_off_leaves_the_members_who_were_added_by_name() {
 
 #[test]
 fn a_large_group_changes_in_steps_and_fills_its_vacancies() {
-    let mut fixture = company(Level::NEWEST, MAX_MEMBERS);
+    let mut fixture = company(Level::NEWEST, MAX_GROUP_MEMBERS);
     run(&mut fixture, everyone("sales", true));
-    assert!(members(&fixture).len() < MAX_MEMBERS / 4);
+    assert!(members(&fixture).len() < MAX_GROUP_MEMBERS / 4);
     settle(&mut fixture);
     assert_eq!(
         [members(&fixture).len(), fixture.room().affiliations.len()],
-        [MAX_MEMBERS; 2]
+        [MAX_GROUP_MEMBERS; 2]
     );
 
     for name in ["x", "y", "z"] {
@@ -115,7 +116,7 @@ fn a_large_group_changes_in_steps_and_fills_its_vacancies() {
         renames::remove(&mut fixture, name);
     }
     settle(&mut fixture);
-    assert_eq!(members(&fixture)[MAX_MEMBERS - 2..], ["x", "y"]);
+    assert_eq!(members(&fixture)[MAX_GROUP_MEMBERS - 2..], ["x", "y"]);
 
     run(
         &mut fixture,
@@ -130,11 +131,11 @@ fn a_large_group_changes_in_steps_and_fills_its_vacancies() {
 
 #[test]
 fn users_beyond_its_contacts_get_and_lose_its_rooms() {
-    let size = MAX_MEMBERS + 300;
+    let size = MAX_GROUP_MEMBERS + 300;
     let mut fixture = company(Level::NEWEST, size);
     run(&mut fixture, everyone("sales", true));
     settle(&mut fixture);
-    assert_eq!(members(&fixture).len(), MAX_MEMBERS);
+    assert_eq!(members(&fixture).len(), MAX_GROUP_MEMBERS);
     assert_eq!(fixture.room().affiliations.len(), size);
 
     run(&mut fixture, admit("x", None, "s"));
@@ -156,7 +157,8 @@ fn users_beyond_its_contacts_get_and_lose_its_rooms() {
         "<query xmlns='http://jabber.org/protocol/muc#admin'><item affiliation='member'/></query>";
     let list = fixture.answer("ann", "get", ROOM, query);
     assert!(
-        list.contains("z@x.test") && (MAX_MEMBERS..size).contains(&list.matches("<item").count())
+        list.contains("z@x.test")
+            && (MAX_GROUP_MEMBERS..size).contains(&list.matches("<item").count())
     );
 
     let all = fixture.room().affiliations.values();
@@ -172,7 +174,7 @@ fn users_beyond_its_contacts_get_and_lose_its_rooms() {
 
 #[test]
 fn those_who_were_left_out_get_the_rooms_when_the_level_rises() {
-    let mut fixture = company(Level::GROUP_ROOMS, MAX_MEMBERS);
+    let mut fixture = company(Level::GROUP_ROOMS, MAX_GROUP_MEMBERS);
     run(&mut fixture, everyone("sales", true));
     settle(&mut fixture);
     run(&mut fixture, admit("x", None, "s"));

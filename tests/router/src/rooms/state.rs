@@ -1,7 +1,7 @@
 //! Rooms in snapshots and digests.
 
 use super::*;
-use xmpp_core::modules::muc::LOWEST_ROOM_LIMIT as MAX_ROOMS;
+use xmpp_rules::limits::LOWEST_ROOM_LIMIT as MAX_ROOMS;
 
 /// A room in which every field has a value.
 pub(crate) fn everything() -> Router {

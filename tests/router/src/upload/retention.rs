@@ -2,7 +2,7 @@
 
 use xmpp_core::modules::archive;
 use xmpp_core::modules::shares::{Disk, disk_report};
-use xmpp_core::modules::upload::retention::{FOLLOW_ARCHIVE, FOREVER};
+use xmpp_rules::file_retention::{FOLLOW_ARCHIVE, FOREVER};
 
 use super::*;
 

@@ -15,6 +15,7 @@ use xmpp_core::modules::store::{self, Collection, Content, Query};
 use xmpp_core::modules::{archive, retention, transfer, upload};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErasureScope, ErasureSize};
+use xmpp_rules::file_retention;
 
 use super::deletion::stored_offline_messages;
 use super::erasure::resolve_targets;
@@ -195,7 +196,7 @@ fn survey(
     let files = upload::uploads(router);
     let with_archive = archive_days.filter(|_| files.follows_archive());
     let file_days =
-        file_days.or_else(|| with_archive.map(|it| upload::retention::following(Some(it))));
+        file_days.or_else(|| with_archive.map(|it| file_retention::following(Some(it))));
     size.file_bytes = upload::erased_bytes(router, erased_users.into_iter(), file_days, now);
     size.deletions_wait =
         size.file_bytes > 0 && files.bucket().is_some() && files.held_deletions().is_some();

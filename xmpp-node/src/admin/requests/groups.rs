@@ -7,12 +7,13 @@ pub(super) mod warnings;
 
 use xmpp_admin::nearest::instead;
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::shared_roster::{self, MAX_MEMBERS};
+use xmpp_core::modules::shared_roster;
 use xmpp_core::modules::{groups, reach};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{
     AdminError, ErrorCode, Group, GroupDetails, GroupDirectory, GroupMember, GroupRoom,
 };
+use xmpp_rules::limits::MAX_GROUP_MEMBERS;
 
 use self::sources::{Authority, group_authority};
 use super::state::Reader;
@@ -47,7 +48,7 @@ pub(super) fn show_group(
         let known = all.iter().filter(|it| it.0 == domain).map(|it| it.1);
         let text = format!("name: there is no group {name} in {domain}");
         return Err(AdminError::new(ErrorCode::NotFound, text).with_fix(instead(
-            xmpp_core::similar::twin(name, known.clone()).unwrap_or(name),
+            xmpp_rules::similar::twin(name, known.clone()).unwrap_or(name),
             known,
             "xmpp group list",
         )));
@@ -96,7 +97,7 @@ fn group_domain(state: &Reader, typed: Option<&str>) -> Result<String, AdminErro
 fn summary(router: &Router, authority: &Authority<'_>, domain: &str, name: &str) -> Group {
     let everyone = groups::everyone(router, domain) == Some(name);
     let size = shared_roster::members_of(router, domain, name).len();
-    let left_out = match everyone && size >= MAX_MEMBERS {
+    let left_out = match everyone && size >= MAX_GROUP_MEMBERS {
         true => groups::eligible_users(router, domain)
             .filter(|it| !shared_roster::has_capacity(router, it, name))
             .count(),

@@ -4,8 +4,8 @@
 use xmpp_core::jid::BareJid;
 use xmpp_core::modules::applications::Application;
 use xmpp_core::router::{Router, User};
-use xmpp_core::similar::searchable;
 use xmpp_node_api::admin::{DEFAULT_PAGE, Search};
+use xmpp_rules::similar::searchable;
 
 use super::state::Reader;
 

@@ -1,10 +1,11 @@
 //! The request `set_size`.
 
 use xmpp_base::runtime::cgroup;
-use xmpp_core::modules::sizing::{ExpectedUsers, Size};
+use xmpp_core::modules::sizing::ExpectedUsers;
 use xmpp_core::router::ConfigureError;
 use xmpp_node_api::admin::{AdminError, ClusterLimits};
 use xmpp_replication::consensus::Consensus;
+use xmpp_rules::size::Size;
 
 use super::chat::chat;
 use super::cluster::{cluster_limits, configure_cluster};

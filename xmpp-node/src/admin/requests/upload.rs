@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 use xmpp_base::security::sealing;
-use xmpp_core::modules::upload::{Command, Keys, Settings, retention, uploads};
+use xmpp_core::modules::upload::{Command, Keys, Settings, uploads};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, Upload, UploadBucket};
 use xmpp_node_api::wire_text::TIMED_OUT;
+use xmpp_rules::file_retention;
 use zeroize::Zeroizing;
 
 use super::state::Reader;
@@ -44,7 +45,7 @@ pub(super) async fn upload_command(
     };
     if new.own_days().is_none() && level < Level::FILES_FOLLOW_ARCHIVE {
         let kept = old.as_ref().map_or(0, |it| it.days);
-        new.days = kept.max(retention::EARLIER_DEFAULT_DAYS);
+        new.days = kept.max(file_retention::EARLIER_DEFAULT_DAYS);
     }
 
     let old_bucket = old.as_ref().and_then(|it| it.bucket.as_ref());

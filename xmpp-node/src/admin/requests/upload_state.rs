@@ -2,9 +2,10 @@
 
 use xmpp_core::modules::erasure;
 use xmpp_core::modules::store::Content;
-use xmpp_core::modules::upload::{DEFAULT_QUOTA, Settings, retention, total_bytes, uploads};
+use xmpp_core::modules::upload::{DEFAULT_QUOTA, Settings, total_bytes, uploads};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{Secret, Upload, UploadLimits, UploadState};
+use xmpp_rules::file_retention;
 
 use super::state::Reader;
 use crate::ports::upload::bucket::unseal_with_style;
@@ -46,7 +47,7 @@ pub(super) fn last_upload_settings(state: &Reader, router: &Router) -> Option<Up
         (true, false, _) => without_bucket(settings),
     };
     let days = match files.follows_archive() {
-        true => retention::FOLLOW_ARCHIVE,
+        true => file_retention::FOLLOW_ARCHIVE,
         false => settings.days,
     };
     Some(Upload {

@@ -5,8 +5,8 @@
 //! whole, and [`List`] pages them.
 
 use maud::{Html, html};
-use xmpp_core::similar::searchable;
 use xmpp_node_api::admin::{Only, Search};
+use xmpp_rules::similar::searchable;
 
 use super::form::{Form, Kind};
 use super::parts::url;

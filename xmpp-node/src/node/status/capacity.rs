@@ -17,12 +17,13 @@ use xmpp_base::runtime::{cgroup, ticks};
 use xmpp_base::security::identity::{CAPACITY, STORE, write_atomically};
 use xmpp_base::system::{self, spawn_blocking};
 use xmpp_core::modules::federation;
-use xmpp_core::modules::upload::{retention, total_bytes, uploads};
+use xmpp_core::modules::upload::{total_bytes, uploads};
 use xmpp_core::router::{Budget, Router};
 use xmpp_node_api::status::{
     BackupResults, BackupVolume, Capacity, NODE_RESERVE_BYTES, Resource, StoreBackend, StoreStatus,
 };
 use xmpp_node_api::time::Timestamp;
+use xmpp_rules::file_retention::FOREVER;
 
 use self::history::History;
 use crate::node::Node;
@@ -80,7 +81,7 @@ impl Node {
             all.extend(replicated(&router, max_users.into()));
         }
         let file_days = uploads(&router).settings().map(|it| it.days);
-        let file_days = file_days.filter(|it| *it != retention::FOREVER);
+        let file_days = file_days.filter(|it| *it != FOREVER);
         drop(router);
         let history = &self.capacities.known.lock().history;
         let now = system::now();

@@ -1,8 +1,8 @@
 //! The labels of metrics, with their values.
 
 use prometheus_client::encoding::EncodeLabelSet;
-use xmpp_core::error::StreamCondition;
 use xmpp_node_api::status::BridgeState;
+use xmpp_protocol::error::StreamCondition;
 
 /// Label `condition`: the element name of an RFC 6120 error condition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]

@@ -19,8 +19,8 @@ use x509_parser::der_parser::asn1_rs::{Any, FromDer as _};
 use x509_parser::extensions::GeneralName;
 use x509_parser::oid_registry::{Oid, asn1_rs::oid};
 use x509_parser::prelude::X509Certificate;
-use xmpp_core::jid::Jid;
 use xmpp_net::tls::{Judge, Shown};
+use xmpp_protocol::jid::Jid;
 
 use super::provider;
 

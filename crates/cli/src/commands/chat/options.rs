@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use bytesize::ByteSize;
 use clap::{Args, ValueEnum};
-use xmpp_core::modules::upload::retention::FOLLOW_ARCHIVE;
 use xmpp_node_api::admin::{Chat, PubsubChange, Request, Upload, UploadBucket};
+use xmpp_rules::file_retention::FOLLOW_ARCHIVE;
 
 use crate::kept::Kept;
 use crate::{Failure, prompt};

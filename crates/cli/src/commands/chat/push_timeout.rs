@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use clap::Args;
 use serde_json::json;
-use xmpp_core::modules::sleep::DEFAULT_TIMEOUT;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::time::{duration_text, parse_duration};
+use xmpp_rules::limits::DEFAULT_SLEEP_TIMEOUT;
 
 use crate::confirm::current_settings;
 use crate::target::Target;
@@ -40,7 +40,7 @@ impl PushTimeout {
             ("The push timeout is", seconds)
         };
         Answer::of(output, &json!({ "seconds": seconds }), || {
-            let time = Duration::from_secs(seconds.unwrap_or(DEFAULT_TIMEOUT).into());
+            let time = Duration::from_secs(seconds.unwrap_or(DEFAULT_SLEEP_TIMEOUT).into());
             let remark = match seconds {
                 None => " (the default), unless detach_timeout is configured",
                 Some(0) => ", so the usual resumption timeout applies",

@@ -3,12 +3,12 @@
 use bytesize::ByteSize;
 use serde::Serialize;
 use xmpp_admin::text::store_text;
-use xmpp_core::modules::archive;
-use xmpp_core::modules::upload::retention;
 use xmpp_doctor::status::apps::push_findings;
 use xmpp_doctor::{Platform, setup};
 use xmpp_node_api::admin::{Chat, Pubsub, Rooms, Upload, UploadLimits, UploadState};
 use xmpp_node_api::status::{NodeStatus, WebClientStatus};
+use xmpp_rules::file_retention;
+use xmpp_rules::limits::DEFAULT_DAILY_BYTES;
 
 use super::options::is_off;
 use crate::commands::room;
@@ -56,9 +56,7 @@ impl Shown {
     ) -> Self {
         let disabled_upload = upload.settings.filter(|_| chat.upload.is_none());
         let limits = Limits {
-            archive_daily_bytes: chat
-                .archive_daily_bytes
-                .unwrap_or(archive::DEFAULT_DAILY_BYTES),
+            archive_daily_bytes: chat.archive_daily_bytes.unwrap_or(DEFAULT_DAILY_BYTES),
             upload: upload.limits,
         };
 
@@ -287,9 +285,12 @@ fn upload(upload: &Upload, chat: &Chat, in_force: Option<UploadLimits>) -> Strin
 }
 
 fn file_retention(upload: &Upload, chat: &Chat) -> String {
-    match (upload.own_days(), retention::following(chat.archive_days)) {
+    match (
+        upload.own_days(),
+        file_retention::following(chat.archive_days),
+    ) {
         (Some(own), _) => format!("for {}", days(own)),
-        (None, retention::FOREVER) => "as long as messages".to_owned(),
+        (None, file_retention::FOREVER) => "as long as messages".to_owned(),
         (None, following) => format!("for {}, following the archive", days(following)),
     }
 }

@@ -8,9 +8,9 @@ use clap::Subcommand;
 use serde::Serialize;
 use xmpp_admin::connection::AdminClient;
 use xmpp_admin::progress::say;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::status::{BuildStatus, LevelStatus, NodeStatus};
+use xmpp_rules::Level;
 
 use crate::managed;
 use crate::{Answer, Failure, Output, done, prompt};

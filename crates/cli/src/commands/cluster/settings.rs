@@ -5,10 +5,10 @@ use bytesize::ByteSize;
 use clap::Args;
 use serde::Serialize;
 use xmpp_admin::connection::AdminClient;
-use xmpp_core::modules::sizing::Size;
 use xmpp_node_api::admin::{ClusterLimits, Contacts, LimitChange, Request, Response, call};
 use xmpp_node_api::config::validate_expected_users;
 use xmpp_node_api::status::SizeStatus;
+use xmpp_rules::size::Size;
 
 use crate::{Answer, Failure, Output, managed};
 

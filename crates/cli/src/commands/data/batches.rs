@@ -8,9 +8,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
 use xmpp_admin::connection::AdminClient;
-use xmpp_core::modules::muc::LOWEST_ROOM_LIMIT;
-use xmpp_core::modules::shared_roster::MAX_MEMBERS;
-use xmpp_core::router::Level;
 use xmpp_migrate::{DomainKind, Label, Names, Notes, Remark, Source};
 use xmpp_node_api::admin::merge::Merge;
 use xmpp_node_api::admin::transfer::{
@@ -18,6 +15,9 @@ use xmpp_node_api::admin::transfer::{
 };
 use xmpp_node_api::admin::{AffiliationName, call};
 use xmpp_node_api::wire_text;
+use xmpp_rules::Level;
+use xmpp_rules::limits::LOWEST_ROOM_LIMIT;
+use xmpp_rules::limits::MAX_GROUP_MEMBERS;
 
 use super::renames::Spellings;
 use super::report::{Totals, kind_of};
@@ -449,8 +449,8 @@ impl Bounds {
                         .entry((domain.to_owned(), group.clone()))
                         .or_default();
                     *members += 1;
-                    if *members > MAX_MEMBERS {
-                        left_out.add(Remark::GroupFull(MAX_MEMBERS), &record.owner);
+                    if *members > MAX_GROUP_MEMBERS {
+                        left_out.add(Remark::GroupFull(MAX_GROUP_MEMBERS), &record.owner);
                     }
                 }
             }
@@ -482,7 +482,7 @@ mod tests {
     #[test]
     fn a_dry_run_names_those_whom_a_full_group_leaves_out() {
         let (mut bounds, mut left_out) = (Bounds::default(), Notes::default());
-        let owners = (0..MAX_MEMBERS + 2).map(|it| format!("{it}@a.test"));
+        let owners = (0..MAX_GROUP_MEMBERS + 2).map(|it| format!("{it}@a.test"));
         for owner in owners.chain(["first@b.test".to_owned()]) {
             let user = UserData {
                 groups: vec!["all".to_owned()],

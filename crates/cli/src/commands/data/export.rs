@@ -11,10 +11,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use clap::{Args, ValueEnum};
 use xmpp_admin::connection::{AdminClient, ClientError};
-use xmpp_core::modules::pubsub;
 use xmpp_migrate::Scratch;
 use xmpp_migrate::{Notes, Restrictions, Writer};
 use xmpp_node_api::admin::{ErrorCode, MAX_PAGE, Search, call};
+use xmpp_rules::pubsub;
 
 use super::report::{Found, kind_of, section};
 use super::{call, person, restrictions, unexported, with_progress};

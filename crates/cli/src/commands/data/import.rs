@@ -9,13 +9,13 @@ use std::sync::atomic::AtomicU64;
 use clap::Args;
 use tokio::task::spawn_blocking;
 use xmpp_admin::connection::AdminClient;
-use xmpp_core::jid::Jid;
-use xmpp_core::modules::sizing::Size;
-use xmpp_core::router::Level;
 use xmpp_migrate::{DomainKind, Label, Options, RecordKind, Source};
 use xmpp_node_api::admin::{ClusterLimits, Search, call};
 use xmpp_node_api::shell::word;
 use xmpp_node_api::status::SizeStatus;
+use xmpp_protocol::jid::Jid;
+use xmpp_rules::Level;
+use xmpp_rules::size::Size;
 
 use super::batches::{self, Job, Pass};
 use super::previous::Previous;

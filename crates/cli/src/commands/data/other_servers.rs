@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
-use xmpp_core::jid::Jid;
 use xmpp_node_api::admin::transfer::Record;
+use xmpp_protocol::jid::Jid;
 
 use crate::managed;
 use crate::terminal::inline;

@@ -18,10 +18,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use data_encoding::BASE64;
 use serde_json::{Value, json};
 use xmpp_admin::connection::{AdminClient, ClientError};
-use xmpp_core::modules::pubsub;
 use xmpp_migrate::{Label, Notes, RecordKind, Writer};
 use xmpp_node_api::admin::transfer::{PepNode, Record, RecordData};
 use xmpp_node_api::admin::{ErrorCode, ListedFile, MAX_PAGE, Search, UserDetails, call};
+use xmpp_rules::pubsub;
 
 use super::export::{failed, file, folder, publish, scratch_beside, scratch_in};
 use super::report::{Found, kind_of, section};

@@ -10,12 +10,12 @@ use std::sync::Arc;
 
 use tokio::task::spawn_blocking;
 use xmpp_admin::connection::{AdminClient, ClientError};
-use xmpp_core::jid::Jid;
 use xmpp_migrate::{Names, Notes, Source};
 use xmpp_node_api::admin::merge::{IMPORTED_PAGE, ImportedOwner, Merge, MergeOutcome};
 use xmpp_node_api::admin::transfer::{MAX_IMPORT_BYTES, Record, RecordData};
 use xmpp_node_api::admin::{ErrorCode, Search, call};
 use xmpp_node_api::time::Timestamp;
+use xmpp_protocol::jid::Jid;
 
 use super::report::Totals;
 use crate::Failure;

@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 
 use xmpp_admin::connection::AdminClient;
-use xmpp_core::modules::pubsub;
-use xmpp_core::router::Level;
 use xmpp_migrate::{Label, Remark, Source};
 use xmpp_node_api::admin::call;
 use xmpp_node_api::admin::merge::Merge;
+use xmpp_rules::Level;
+use xmpp_rules::pubsub;
 
 use super::batches::Job;
 use super::report::Totals;

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use xmpp_core::jid::{Jid, changed_by_nodeprep};
 use xmpp_migrate::Names;
 use xmpp_node_api::admin::transfer::{Record, RecordData};
+use xmpp_protocol::jid::{Jid, changed_by_nodeprep};
 
 use crate::Failure;
 

@@ -8,10 +8,10 @@
 use std::collections::BTreeMap;
 
 use xmpp_admin::connection::AdminClient;
-use xmpp_core::modules::pubsub;
 use xmpp_migrate::{DomainKind, Names, Restrictions, Source};
 use xmpp_node_api::admin::{DomainStatus, ReachMode, RoomService, call};
 use xmpp_node_api::shell::word;
+use xmpp_rules::pubsub;
 
 use super::report::Step;
 use crate::commands::room;

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use xmpp_core::jid::Jid;
-use xmpp_core::modules::muc::Switch;
-use xmpp_core::router::{Level, Leveled};
 use xmpp_migrate::Notes;
 use xmpp_node_api::admin::merge::Merged;
 use xmpp_node_api::admin::transfer::{Record, RecordData, RoomGroupData};
+use xmpp_protocol::jid::Jid;
+use xmpp_rules::Level;
+use xmpp_rules::switch::Switch;
 
 /// What the node has left out so far.
 #[derive(Default)]

@@ -2,10 +2,10 @@
 //!
 //! Nodes send released phrases instead of codes, and these phrases are the JSON keys of the report.
 
-use xmpp_core::wire_text as core_text;
 use xmpp_doctor::{Fix, Platform};
 use xmpp_migrate::Label;
 use xmpp_node_api::wire_text::import::{self, Template};
+use xmpp_rules::wire_text as core_text;
 
 /// The label for a node's reason. An unknown reason is its own text.
 pub(super) fn label(reason: &str) -> Label {

@@ -16,7 +16,7 @@ mod tree;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use xmpp_core::jid::Jid;
+use xmpp_protocol::jid::Jid;
 
 /// The content of a list.
 #[derive(Debug, Default, PartialEq, Eq)]

@@ -3,8 +3,8 @@
 use xmpp_admin::connection::AdminClient;
 use xmpp_admin::nearest::instead;
 use xmpp_admin::progress::say;
-use xmpp_core::similar::twin;
 use xmpp_node_api::admin::{Group, call};
+use xmpp_rules::similar::twin;
 
 use crate::Failure;
 use crate::terminal::inline;

@@ -6,8 +6,8 @@ use std::time::Duration;
 use tokio::time::sleep;
 use xmpp_admin::connection::AdminClient;
 use xmpp_admin::progress::say;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErasureSize, ErasureTarget, Request, RoomErasure, call};
+use xmpp_rules::Level;
 
 use crate::commands::data::{call, with_progress};
 use crate::confirm::{Erasure, InScripts};

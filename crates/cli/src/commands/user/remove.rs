@@ -4,8 +4,8 @@ mod messages;
 
 use xmpp_admin::connection::AdminClient;
 use xmpp_admin::progress::say;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErasureTarget, Request};
+use xmpp_rules::Level;
 
 use super::{details, holdings};
 use crate::commands::data::find_user;

@@ -4,9 +4,11 @@
 //! the row with a single index. An imported message keeps its original id, which contains no
 //! timestamp.
 
+use xmpp_rules::limits::DEFAULT_DAILY_BYTES;
+
 use super::{
-    DEFAULT_DAILY_BYTES, HOUR, RoomArchive, THIS, numbered, of_room, of_user, preferences,
-    room_has_archive, rules, settings,
+    HOUR, RoomArchive, THIS, numbered, of_room, of_user, preferences, room_has_archive, rules,
+    settings,
 };
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};

@@ -170,7 +170,7 @@ pub(in crate::modules) fn collection(router: &Router, owner: BareJid<'_>) -> Opt
 pub(in crate::modules) fn validate_preferences(prefs: &Child<'_>) -> Option<&'static str> {
     Preferences::read(prefs)
         .err()
-        .map(|_| crate::wire_text::INVALID_ARCHIVE_PREFERENCES)
+        .map(|_| xmpp_rules::wire_text::INVALID_ARCHIVE_PREFERENCES)
 }
 
 /// Stores the preferences of a user. Existing ones are overwritten only if `replaces` is set.

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use xmpp_rules::limits::MAX_GROUP_MEMBERS;
+
 use super::everyone::{eligible_users, everyone, is_eligible};
 use super::{THIS, is_registered, note_room, rooms_of, settle_rooms};
 use crate::jid::{BareJid, Jid};
 use crate::modules::muc::{self, Affiliation};
-use crate::modules::shared_roster::{self, MAX_MEMBERS};
+use crate::modules::shared_roster;
 use crate::router::{Effects, Level, Router};
 
 /// The name of the group of all users, if it gives this user its rooms without naming the user.
@@ -29,7 +31,7 @@ pub fn users_of(router: &Router, domain: &str, name: &str) -> BTreeSet<String> {
 /// The domain and the name of each group of all users that can share no further contacts.
 pub fn full_groups(router: &Router) -> impl Iterator<Item = (&str, &str)> {
     all(router).filter(move |(domain, name)| {
-        shared_roster::members_of(router, domain, name).len() >= MAX_MEMBERS
+        shared_roster::members_of(router, domain, name).len() >= MAX_GROUP_MEMBERS
     })
 }
 

@@ -1,13 +1,15 @@
 //! The group of all users of a domain who can log in. Guests, disabled users and the users of
 //! applications are not in it.
 //!
-//! Bounds: like any group, it has [`MAX_MEMBERS`] members. Further users join when places become
-//! free, and until then get only its rooms: see `common`.
+//! Bounds: like any group, it has [`MAX_GROUP_MEMBERS`] members. Further users join when places
+//! become free, and until then get only its rooms: see `common`.
+
+use xmpp_rules::limits::MAX_GROUP_MEMBERS;
 
 use super::{THIS, common, is_registered};
 use crate::jid::BareJid;
 use crate::modules::accounts;
-use crate::modules::shared_roster::{self, MAX_MEMBERS};
+use crate::modules::shared_roster;
 use crate::router::{ConfigureError, Effects, Level, Router};
 
 /// The name of the group that has all users of a domain.
@@ -49,12 +51,14 @@ pub(super) fn set(
 
     let users: Vec<String> = match has_everyone {
         true if present.is_some() => return Err(ConfigureError::Exists),
-        true => eligible_users(cx, domain).take(MAX_MEMBERS + 1).collect(),
+        true => eligible_users(cx, domain)
+            .take(MAX_GROUP_MEMBERS + 1)
+            .collect(),
         false => shared_roster::members_of(cx, domain, name)
             .cloned()
             .collect(),
     };
-    if users.len() > MAX_MEMBERS && cx.level() < Level::COMMON_ROOMS {
+    if users.len() > MAX_GROUP_MEMBERS && cx.level() < Level::COMMON_ROOMS {
         return Err(ConfigureError::Full);
     }
 
@@ -87,7 +91,7 @@ pub(super) fn fill_free_places(cx: &mut Effects<'_>, domain: &str) {
     let Some(name) = everyone(cx, domain) else {
         return;
     };
-    let free = MAX_MEMBERS.saturating_sub(shared_roster::members_of(cx, domain, name).len());
+    let free = MAX_GROUP_MEMBERS.saturating_sub(shared_roster::members_of(cx, domain, name).len());
     // The group was full, or those who take earlier vacancies are still in the backlog.
     if free > 1 + cx.state(THIS).backlog.users.len() {
         return;
@@ -96,7 +100,7 @@ pub(super) fn fill_free_places(cx: &mut Effects<'_>, domain: &str) {
     let waiting =
         eligible_users(cx, domain).filter(|it| shared_roster::automatic(cx, it).is_none());
     let waiting = waiting.take(free).collect();
-    cx.add_work(MAX_MEMBERS);
+    cx.add_work(MAX_GROUP_MEMBERS);
     note(cx, waiting);
 }
 

@@ -5,12 +5,14 @@
 //! estimates the fan-out before it proposes the command. No decision of `apply` depends on these
 //! estimates.
 
+use xmpp_rules::limits::LOWEST_ROOM_LIMIT;
+
 use super::admin::MAX_CHANGES;
 use super::history::{MAX_HISTORY_BYTES, MAX_HISTORY_MESSAGES};
 use super::invitations::MAX_INVITATIONS;
 use super::{
-    Affiliation, LOWEST_ROOM_LIMIT, MAX_AFFILIATIONS, MAX_OCCUPANTS, MAX_ROOMS_PER_ADDRESS,
-    Occupant, Room, RoomService, THIS,
+    Affiliation, MAX_AFFILIATIONS, MAX_OCCUPANTS, MAX_ROOMS_PER_ADDRESS, Occupant, Room,
+    RoomService, THIS,
 };
 use crate::jid::{BareJid, Jid};
 use crate::modules::presence::MAX_PRESENCE_BYTES;

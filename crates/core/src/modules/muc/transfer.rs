@@ -42,9 +42,10 @@ impl RoomData {
 
     pub(in crate::modules) fn validation_error(&self) -> Option<&'static str> {
         if self.room().has_too_many_affiliations(Level::NEWEST) {
-            return Some(crate::wire_text::TOO_MANY_AFFILIATIONS);
+            return Some(xmpp_rules::wire_text::TOO_MANY_AFFILIATIONS);
         }
-        (self.subject.len() > MAX_PRESENCE_BYTES).then_some(crate::wire_text::SUBJECT_TOO_LARGE)
+        (self.subject.len() > MAX_PRESENCE_BYTES)
+            .then_some(xmpp_rules::wire_text::SUBJECT_TOO_LARGE)
     }
 
     pub(in crate::modules) fn cost(&self) -> u64 {

@@ -68,9 +68,11 @@ impl PepNode {
             _ if !(1..=MAX_NAME_BYTES).contains(&id.len()) => {
                 Some("the id of an item must have 1 to 1023 bytes")
             }
-            _ if self.items.len() >= MAX_ITEMS.into() => Some(crate::wire_text::TOO_MANY_ITEMS),
+            _ if self.items.len() >= MAX_ITEMS.into() => {
+                Some(xmpp_rules::wire_text::TOO_MANY_ITEMS)
+            }
             bookmarks::NODE | avatar::METADATA if payload.len() > MAX_READ_BYTES => {
-                Some(crate::wire_text::ITEM_TOO_LARGE)
+                Some(xmpp_rules::wire_text::ITEM_TOO_LARGE)
             }
             bookmarks::NODE if !is("conference") => Some("a bookmark must be a <conference/>"),
             bookmarks::LEGACY if !is("storage") => Some("a list of bookmarks must be a <storage/>"),

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use xmpp_rules::pubsub::PREFIX;
 
-use super::settings::PREFIX;
 use crate::modules::pep::config::{Config, ItemReply};
 use crate::modules::pep::directory::entry_size;
 use crate::modules::pep::items::{Items, Sum};

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use xmpp_rules::pubsub::{PREFIX, address};
 
 use super::access::domain_of;
 use super::{NodeId, THIS, state};
@@ -26,11 +27,6 @@ pub struct Settings {
 /// The settings of the service.
 pub fn settings(router: &Router) -> &Settings {
     &router.state(THIS).settings
-}
-
-/// The address of the service of a domain.
-pub fn address(domain: &str) -> String {
-    [PREFIX, domain].concat()
 }
 
 /// The addresses at which the service runs.
@@ -123,6 +119,5 @@ fn wanted(router: &Router) -> impl Iterator<Item = String> {
     domains.map(address)
 }
 
-pub(super) const PREFIX: &str = "pubsub.";
 /// Stays in a list whose last entry was removed.
 const NOBODY: &str = "nobody.invalid";

@@ -33,7 +33,8 @@ impl Tally {
             return Err("a contact may have 32 groups, and names of 1023 bytes");
         }
         let fits = self.add(contact.item_bytes(jid), (MAX_CONTACTS, MAX_LIST_BYTES));
-        fits.then_some(()).ok_or(crate::wire_text::ROSTER_TOO_LARGE)
+        fits.then_some(())
+            .ok_or(xmpp_rules::wire_text::ROSTER_TOO_LARGE)
     }
 }
 

@@ -3,24 +3,13 @@
 //! [`Settings::days`](super::Settings::days) is always the retention in force, so expiry needs no
 //! other module.
 
+use xmpp_rules::file_retention::{EARLIER_DEFAULT_DAYS, FOLLOW_ARCHIVE, following};
+
 use super::{THIS, uploads, usage};
 use crate::modules::archive;
 use crate::modules::erasure::{self, Step, Target};
 use crate::modules::store::Content;
 use crate::router::{Effects, Level};
-
-/// As the days of a command, it lets files follow the archive, from
-/// [`Level::FILES_FOLLOW_ARCHIVE`] on.
-pub const FOLLOW_ARCHIVE: u32 = 0;
-/// The retention in force while files never expire.
-pub const FOREVER: u32 = u32::MAX;
-/// The default below that level. No file that follows the archive goes earlier.
-pub const EARLIER_DEFAULT_DAYS: u32 = 30;
-
-/// The retention of files that follow an archive with this one.
-pub fn following(archive_days: Option<u32>) -> u32 {
-    archive_days.unwrap_or(FOREVER).max(EARLIER_DEFAULT_DAYS)
-}
 
 /// Takes the `wanted` days of a command, and returns the days in force from now on.
 pub(super) fn set(cx: &mut Effects<'_>, wanted: u32) -> u32 {

@@ -11,7 +11,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use serde_json::{Value, json};
-use xmpp_core::modules::sizing::Size;
 use xmpp_node_api::admin::{
     AdminError, Application, Contacts, DirectoryFault, DirectoryStatus, DomainStatus,
     ErasureStatus, ErasureTarget, ErrorCode, Federation, GroupDetails, JitsiFeatures, JitsiStatus,
@@ -21,6 +20,7 @@ use xmpp_node_api::status::{
     HeldBack, LevelStatus, NodeStatus, SizeStatus, StoreBackend, StoreStatus,
 };
 use xmpp_node_api::time::Timestamp;
+use xmpp_rules::size::Size;
 
 use crate::plan::tests::node;
 

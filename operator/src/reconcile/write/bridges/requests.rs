@@ -1,9 +1,9 @@
 //! Sends the leader the requests that add, change and remove bridges.
 
 use xmpp_admin::connection::ClientError;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, call};
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
 
 use super::Pass;
 use super::rotations::{NOTE, Rotations};

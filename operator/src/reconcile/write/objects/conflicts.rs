@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tokio::time::Instant;
-use xmpp_core::backoff;
+use xmpp_protocol::backoff;
 
 use crate::api::{Object, drift, hash};
 use crate::model::Conflict;

@@ -4,10 +4,10 @@
 //! its previous settings, and affects only [`CONDITION`].
 
 use serde_json::json;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Application, ApplicationState, ErrorCode, Request, call};
 use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
 
 use super::{Results, Run, Setting, State, Status, hash, no_leader};
 use crate::api::Object;

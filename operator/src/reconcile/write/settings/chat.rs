@@ -9,10 +9,10 @@ mod rooms;
 mod web_client;
 
 use xmpp_admin::connection::ClientError;
-use xmpp_core::modules::muc::Switch;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Call, Chat, ErasureTarget, ErrorCode, Request, Response, Upload, call};
 use xmpp_node_api::status::{NodeStatus, StoreBackend};
+use xmpp_rules::Level;
+use xmpp_rules::switch::Switch;
 
 use self::pubsub::Pubsub;
 use super::field::Field;

@@ -10,9 +10,9 @@ mod self_service;
 
 use std::collections::BTreeMap;
 
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{DomainStatus, Rooms};
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
 
 pub(in crate::reconcile) use self::directories::Trials;
 use super::run::refused;

@@ -4,9 +4,9 @@
 
 use std::collections::BTreeSet;
 
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{FederationChange, MAX_BLOCKED_PER_REQUEST, Request, call};
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
 
 use super::{Results, Run, Setting, State, Status, changing, hash, no_leader};
 use crate::crd::XmppClusterSpec;

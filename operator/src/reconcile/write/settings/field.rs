@@ -7,8 +7,8 @@
 //! | omits the field | lacks it | nothing, so what a command has set stays |
 
 use serde::Serialize;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::Request;
+use xmpp_rules::Level;
 
 use super::Run;
 use crate::reconcile::Result;

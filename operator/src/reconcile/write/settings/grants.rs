@@ -2,9 +2,9 @@
 //! [`crate::settings::grants`]. The topics that send these lists report them.
 
 use xmpp_admin::connection::ClientError;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErrorCode, call};
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
 
 use super::{Results, Run, Setting, State, hash};
 use crate::keyring;

@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Affiliations, Request, RoomSettings, Warning, call};
+use xmpp_rules::Level;
 
 use super::run::refused;
 use super::{Results, Run, Setting, State, Status, changing, no_leader};

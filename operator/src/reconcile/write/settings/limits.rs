@@ -1,9 +1,9 @@
 //! The limits and budgets that the spec names: sends the change of [`crate::settings::limits`].
 
-use xmpp_core::modules::sizing::Size;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Request, call};
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
+use xmpp_rules::size::Size;
 
 use super::{Results, Run, Setting, State, Status, hash, no_leader, size};
 use crate::model::Problem;

@@ -1,7 +1,7 @@
 //! Reads rooms and their services. A list of all rooms can exceed the size limit of a response.
 
-use xmpp_core::modules::muc::LOWEST_ROOM_LIMIT;
 use xmpp_node_api::admin::{MAX_PAGE, Rooms, Search, call};
+use xmpp_rules::limits::LOWEST_ROOM_LIMIT;
 
 use super::Run;
 use crate::reconcile::Result;

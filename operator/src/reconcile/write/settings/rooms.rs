@@ -5,9 +5,9 @@
 use std::collections::BTreeSet;
 
 use xmpp_admin::connection::ClientError;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErasureTarget, Request, Rooms};
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
 
 use super::{Results, Run, Setting, State, Status, hash, no_leader};
 use crate::crd::{RoomsSpec, XmppClusterSpec};

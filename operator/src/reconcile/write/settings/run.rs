@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use xmpp_admin::connection::ClientError;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, Call, ErasureTarget, ErrorCode, Request, call};
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
 
 use super::hash;
 use crate::api::{NewEvent, to_json};

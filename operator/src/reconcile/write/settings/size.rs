@@ -1,7 +1,7 @@
 //! Sends `spec.expectedUsers` to the leader, which refuses it until all members have enough memory.
 
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::Request;
+use xmpp_rules::Level;
 
 use super::Run;
 use super::field::Field;

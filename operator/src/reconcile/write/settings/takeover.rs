@@ -1,8 +1,8 @@
 //! Tells a restored cluster that it replaces its original, unless it is a drill or a copy.
 
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
 
 use super::{Results, Run, Setting, State};
 use crate::reconcile::{ReconcileContext, Result};

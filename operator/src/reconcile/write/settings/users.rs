@@ -4,12 +4,12 @@
 use std::collections::BTreeMap;
 
 use xmpp_admin::connection::ClientError;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{
     AdminError, DisabledReason, ErasureTarget, ErrorCode, MAX_PAGE, Only, Request, Search, call,
 };
 use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
 
 use super::{Results, Run, Setting, State, hash};
 use crate::api::NewEvent;

@@ -2,8 +2,8 @@
 
 use aws_lc_rs::hmac;
 use kube::ResourceExt as _;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::call;
+use xmpp_rules::Level;
 
 use super::{Results, Run, Setting, State, Status, changing, no_leader};
 use crate::keyring::KeyError;

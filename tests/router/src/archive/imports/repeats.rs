@@ -1,7 +1,8 @@
 //! What a further import replaces, merges and keeps.
 
 use super::*;
-use xmpp_core::modules::shared_roster::{self, MAX_MEMBERS, Membership};
+use xmpp_core::modules::shared_roster::{self, Membership};
+use xmpp_rules::limits::MAX_GROUP_MEMBERS;
 
 #[test]
 fn an_import_replaces_its_own_until_the_user_binds_a_resource() {
@@ -180,7 +181,7 @@ fn lists_of_bookmarks_are_merged_and_none_removes_anything() {
 fn a_full_group_costs_a_user_none_of_its_other_groups() {
     let mut chat = Chat::new();
     let mut imports = Vec::new();
-    for number in 0..=MAX_MEMBERS {
+    for number in 0..=MAX_GROUP_MEMBERS {
         let user = jid(&format!("u{number}@example.test"));
         let new = NewUser {
             sealed: Vec::new(),

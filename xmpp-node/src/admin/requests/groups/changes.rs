@@ -11,14 +11,13 @@ use tokio::time::{sleep, timeout};
 use xmpp_base::runtime::managed;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::groups::{self, Change, Command, MAX_GROUPS, MAX_ROOMS};
-use xmpp_core::modules::shared_roster::{
-    self, MAX_GROUPS_PER_USER, MAX_MEMBERS, Membership, Source, Sources,
-};
+use xmpp_core::modules::shared_roster::{self, MAX_GROUPS_PER_USER, Membership, Source, Sources};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{
     AdminError, Consequences, Group, GroupChange, MembershipsChanged, Warning,
 };
 use xmpp_node_api::shell::word;
+use xmpp_rules::limits::MAX_GROUP_MEMBERS;
 
 use super::effects::{
     restored_by_operator, stays_open, warnings_before, warnings_of_renaming, watch_group,
@@ -290,9 +289,10 @@ pub(crate) fn require_capacity(
     more: usize,
 ) -> Result<(), AdminError> {
     let size = shared_roster::members_of(router, domain, group).len();
-    if size + more > MAX_MEMBERS {
-        let text =
-            format!("{field}: the group {group} has {size} members, and can have {MAX_MEMBERS}");
+    if size + more > MAX_GROUP_MEMBERS {
+        let text = format!(
+            "{field}: the group {group} has {size} members, and can have {MAX_GROUP_MEMBERS}"
+        );
         return Err(conflict(text, "split the group").at_limit());
     }
     Ok(())
@@ -336,11 +336,11 @@ fn group_change(state: &Reader, wanted: &GroupChange) -> Result<Change, AdminErr
         }
         None if router.level() < Level::COMMON_ROOMS
             && groups::eligible_users(&router, domain)
-                .nth(MAX_MEMBERS)
+                .nth(MAX_GROUP_MEMBERS)
                 .is_some() =>
         {
             let text = format!(
-                "everyone: {domain} has more than {MAX_MEMBERS} users, which is the most for a group"
+                "everyone: {domain} has more than {MAX_GROUP_MEMBERS} users, which is the most for a group"
             );
             return Err(conflict(
                 text,
@@ -503,7 +503,7 @@ async fn change_group(state: &Writer, command: Command) -> Result<(), AdminError
     match state.propose(&command.into()).await {
         Err(Refused(ConfigureError::Full)) => Err(conflict(
             format!(
-                "one of these limits has been reached: {MAX_GROUPS} groups, {MAX_MEMBERS} members of a group, or the budget for shared groups"
+                "one of these limits has been reached: {MAX_GROUPS} groups, {MAX_GROUP_MEMBERS} members of a group, or the budget for shared groups"
             ),
             managed::either(
                 "remove unused groups, or raise the budget with `xmpp cluster limits`",

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use xmpp_core::modules::groups;
 use xmpp_core::router::Router;
-use xmpp_core::similar::fold;
 use xmpp_node_api::admin::Warning;
+use xmpp_rules::similar::fold;
 
 /// The warnings about the new ones among the groups that a request gives a user.
 pub(in crate::admin::requests) fn of_memberships(

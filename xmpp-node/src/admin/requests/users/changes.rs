@@ -6,11 +6,10 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::accounts::{self, DisabledBy};
 use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::groups;
-use xmpp_core::modules::shared_roster::{
-    self, MAX_GROUPS_PER_USER, MAX_MEMBERS, Membership, Source,
-};
+use xmpp_core::modules::shared_roster::{self, MAX_GROUPS_PER_USER, Membership, Source};
 use xmpp_core::router::{Command, ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, MembershipsChanged};
+use xmpp_rules::limits::MAX_GROUP_MEMBERS;
 
 use super::lists::{show_user, unknown_user};
 use crate::admin::requests::access::changes::{Affected, access_changes, watch};
@@ -100,7 +99,7 @@ async fn change_user(state: &Writer, name: &str, command: Command<'_>) -> Result
         Err(Refused(ConfigureError::Unknown)) => Err(unknown_user(state, name).await),
         Err(Refused(ConfigureError::Full)) => {
             let text = format!(
-                "groups: a group already has the maximum of {MAX_MEMBERS} members, the user would be in more than {MAX_GROUPS_PER_USER} groups with those of the directory, or the budget for shared groups is exhausted"
+                "groups: a group already has the maximum of {MAX_GROUP_MEMBERS} members, the user would be in more than {MAX_GROUPS_PER_USER} groups with those of the directory, or the budget for shared groups is exhausted"
             );
             Err(AdminError::conflict(text)
                 .at_limit()

@@ -14,10 +14,10 @@ use std::time::Duration;
 
 use aws_lc_rs::digest::{Digest, SHA256, digest};
 use subtle::ConstantTimeEq as _;
-use xmpp_core::backoff;
 use xmpp_net::expiring::{Expires, Table};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_node_api::time::Timestamp;
+use xmpp_protocol::backoff;
 
 use crate::system::RandomState;
 

@@ -4,9 +4,9 @@ use std::collections::HashMap;
 use std::path::Path;
 
 use xmpp_admin::connection::AdminClient;
-use xmpp_core::jid::changed_by_nodeprep;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::call;
+use xmpp_protocol::jid::changed_by_nodeprep;
+use xmpp_rules::Level;
 
 use super::{Entry, listed};
 use crate::{Failure, managed};

@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use xmpp_admin::connection::AdminClient;
 use xmpp_admin::progress::say;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErasedMessages, call};
+use xmpp_rules::Level;
 
 use crate::commands::data::{call, with_progress};
 use crate::confirm::is_interactive;

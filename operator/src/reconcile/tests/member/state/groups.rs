@@ -1,12 +1,12 @@
 //! The member's groups, and the rooms that they have.
 
 use serde_json::{Value, json};
-use xmpp_core::modules::muc::Switch;
 use xmpp_node_api::admin::{
     AdminError, ErrorCode, Group, GroupChange, GroupDetails, GroupMember, GroupRoom,
     MembershipSource, Warning,
 };
 use xmpp_node_api::time::Timestamp;
+use xmpp_rules::switch::Switch;
 
 use super::State;
 

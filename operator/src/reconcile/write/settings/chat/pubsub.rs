@@ -1,7 +1,7 @@
 //! `spec.chat.pubsub` and `spec.chat.pubsubCreators`.
 
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{PubsubChange, Request, call};
+use xmpp_rules::Level;
 
 use crate::crd::XmppClusterSpec;
 use crate::model::Problem;

@@ -1,8 +1,8 @@
 //! Gives a shorter retention of messages or files its grace period, or holds it back.
 
-use xmpp_core::modules::upload::retention::{EARLIER_DEFAULT_DAYS, FOLLOW_ARCHIVE, following};
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Chat, ErasureTarget, Upload, call};
+use xmpp_rules::Level;
+use xmpp_rules::file_retention::{EARLIER_DEFAULT_DAYS, FOLLOW_ARCHIVE, following};
 
 use super::Run;
 use crate::model::Problem;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use xmpp_core::modules::muc::Switch;
-use xmpp_core::router::{Level, Leveled};
 use xmpp_node_api::admin::{
     Affiliations, ErasureTarget, ErrorCode, Request, RoomDetails, RoomSettings, call,
 };
+use xmpp_rules::Level;
+use xmpp_rules::switch::Switch;
 
 use super::Run;
 use crate::reconcile::Result;

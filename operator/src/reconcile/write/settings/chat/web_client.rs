@@ -1,8 +1,8 @@
 //! `spec.chat.webClient` and `spec.chat.organization`.
 
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::status::NodeStatus;
+use xmpp_rules::Level;
 
 use crate::model::Problem;
 use crate::reconcile::Result;

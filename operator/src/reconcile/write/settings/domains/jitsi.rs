@@ -15,9 +15,9 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Jitsi, Request, call};
 use xmpp_node_api::shell::word;
+use xmpp_rules::Level;
 
 use super::{Run, record};
 use crate::api::{hash, to_json};

@@ -1,7 +1,7 @@
 //! Closes and opens domains as [`crate::settings::domains::reach`] decides.
 
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Request, call};
+use xmpp_rules::Level;
 
 use super::{Run, may_exist};
 use crate::crd::DomainReach;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Request, call};
+use xmpp_rules::Level;
 
 use super::{Run, may_exist};
 use crate::crd::DomainSpec;

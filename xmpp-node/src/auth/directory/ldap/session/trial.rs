@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use ldap3::SearchEntry;
-use xmpp_core::modules::shared_roster::MAX_MEMBERS;
 use xmpp_node_api::admin::{DirectoryFault, LdapTls};
+use xmpp_rules::limits::MAX_GROUP_MEMBERS;
 
 use super::groups::{Groups, MAX_CONDITIONS};
 use super::ids::Sample;
@@ -98,12 +98,12 @@ impl Session<'_> {
             let large = stats
                 .sizes
                 .iter()
-                .filter(|(_, size)| **size > MAX_MEMBERS)
+                .filter(|(_, size)| **size > MAX_GROUP_MEMBERS)
                 .min();
             warnings.extend(large.map(|(name, _)| {
                 fault(
                     "ldap.shared_groups",
-                    format!("the group {name} has more than {MAX_MEMBERS} members"),
+                    format!("the group {name} has more than {MAX_GROUP_MEMBERS} members"),
                     "exclude the group from the filter",
                 )
             }));

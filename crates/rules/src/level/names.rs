@@ -15,7 +15,7 @@ const V0_8: Level = Level(10);
 
 impl Level {
     /// The software version that clients are told at this level (XEP-0092).
-    pub(crate) fn software_version(self) -> &'static str {
+    pub fn software_version(self) -> &'static str {
         // Release 0.2 also answers "0.1".
         let releases = [
             (V0_8, "0.8"),
@@ -33,7 +33,7 @@ impl Level {
 
     /// The version that the sections of a snapshot have at this level: 1 until level 6, and one
     /// more for each later level.
-    pub(in crate::router) fn section_version(self) -> u32 {
+    pub fn section_version(self) -> u32 {
         1 + u32::from(self.0.saturating_sub(V0_4.0))
     }
 }

@@ -173,7 +173,7 @@ const MIN_COUNT: u64 = 10_000;
 const MIN_STATE_BYTES: u64 = 256 * MIB;
 const MIN_FILE_BYTES: u64 = 4096 * MIB;
 /// The default budget of a module is at least this part of `limits.state_bytes`.
-pub(crate) const BUDGET_SHARE: u64 = 4;
+pub const BUDGET_SHARE: u64 = 4;
 
 // Limits, per user.
 
