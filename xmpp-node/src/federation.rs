@@ -21,7 +21,6 @@ use rustls::RootCertStore;
 use rustls::sign::CertifiedKey;
 use tokio::time::Instant;
 use tracing::warn;
-use xmpp_base::observability::refusals::Refusals;
 use xmpp_base::runtime::managed;
 use xmpp_base::security::tls::Swapped;
 use xmpp_base::system;
@@ -29,6 +28,7 @@ use xmpp_core::modules::federation;
 use xmpp_core::stream::server::{DialbackSecret, ascii_name};
 use xmpp_node_api::config;
 use xmpp_node_api::status::{ClientRefusal, FederationPort};
+use xmpp_observability::refusals::Refusals;
 
 use self::trust::Trust;
 use crate::connection::StreamContext;

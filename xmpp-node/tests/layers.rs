@@ -4,8 +4,9 @@ use std::fs;
 use std::path::Path;
 
 /// The source of each crate of the server, and the path of its root in the library `xmpp_node`.
-const CRATES: [(&str, &str); 3] = [
+const CRATES: [(&str, &str); 4] = [
     ("../crates/base/src", ""),
+    ("../crates/observability/src", "observability::"),
     ("../crates/replication/src", "replication::"),
     ("src", ""),
 ];
@@ -15,10 +16,10 @@ const LAYERS: &[(&str, &str)] = &[
     ("system", ""),
     (
         "runtime",
-        "config_file managed ticks token_bucket stream_threads source workers admission",
+        "log_file config_file managed ticks token_bucket stream_threads source workers admission",
     ),
-    ("observability", "log_file trace metrics events refusals"),
     ("security", "sealing identity tls"),
+    ("observability", "trace metrics events refusals"),
     (
         "replication",
         "peer proposals leader_contact detach_times meter poison applied_state consensus",
@@ -104,8 +105,11 @@ fn modules(directory: &Path, prefix: &str) -> Vec<(String, String)> {
         let name = path.file_stem().expect("a name").to_string_lossy();
         let module = format!("{prefix}{name}");
         if name == "tests"
-            || ["bin", "lib", "log", "simulation"]
-                .contains(&module.trim_start_matches("replication::"))
+            || ["bin", "lib", "log", "simulation"].contains(
+                &module
+                    .trim_start_matches("replication::")
+                    .trim_start_matches("observability::"),
+            )
         {
             continue;
         }
@@ -133,7 +137,7 @@ fn modules_of(crates: &[(&str, &str)]) -> Vec<(String, String)> {
 /// With the macros of `tracing`, the filter `xmpp_node=debug` would miss an event of these crates.
 #[test]
 fn the_lower_crates_log_with_the_targets_of_the_server() {
-    for (module, source) in modules_of(&CRATES[..2]) {
+    for (module, source) in modules_of(&CRATES[..3]) {
         assert!(
             !source.contains("tracing::") || source.contains("log_target!"),
             "{module} must use the macros of xmpp_base::log"

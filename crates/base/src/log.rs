@@ -1,5 +1,5 @@
-//! The log macros of this crate and of `xmpp-replication`, with the arguments of those in
-//! `tracing`.
+//! The log macros of this crate, `xmpp-observability` and `xmpp-replication`, with the arguments of
+//! those in `tracing`.
 //!
 //! Users filter and query logs by targets such as `xmpp_node::replication::consensus`. So a target
 //! is the module's path in the library `xmpp_node`, whichever crate contains the module.
@@ -12,7 +12,11 @@ pub use {const_str, tracing};
 macro_rules! log_target {
     () => {
         $crate::log::const_str::replace!(
-            $crate::log::const_str::replace!(module_path!(), "xmpp_base", "xmpp_node"),
+            $crate::log::const_str::replace!(
+                $crate::log::const_str::replace!(module_path!(), "xmpp_base", "xmpp_node"),
+                "xmpp_observability",
+                "xmpp_node::observability"
+            ),
             "xmpp_replication",
             "xmpp_node::replication"
         )

@@ -1,9 +1,10 @@
-//! Shared by all other layers: threads, periodic work, admission control, rate limits, and the
-//! parser of the configuration file.
+//! Shared by all other layers: threads, periodic work, admission control, rate limits, the log
+//! file, and the parser of the configuration file.
 
 pub mod admission;
 pub mod cgroup;
 pub mod config_file;
+pub mod log_file;
 pub mod managed;
 pub mod pod_address;
 mod source;

@@ -17,15 +17,15 @@ use bytes::Bytes;
 use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
-use xmpp_base::observability::metrics::Metrics;
-use xmpp_base::observability::refusals::Refusals;
-use xmpp_base::observability::trace::{self, Step};
 use xmpp_base::system::{self, HashMap, thread_cpu_time};
 use xmpp_core::modules::store;
 use xmpp_core::router::{
     ApplyEvent, ConfigureError, NodeRun, Observer, Router, SessionId, Unreadable, stamp_of,
 };
 use xmpp_node_api::config::Limits;
+use xmpp_observability::metrics::Metrics;
+use xmpp_observability::refusals::Refusals;
+use xmpp_observability::trace::{self, Step};
 
 use crate::meter::Meter;
 use crate::poison::Guard;

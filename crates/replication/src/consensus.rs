@@ -123,10 +123,10 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
-use xmpp_base::observability::metrics::Metrics;
 use xmpp_base::security::sealing::{self, SealingKey};
 use xmpp_base::{info, warn};
 use xmpp_node_api::status::NodeRole;
+use xmpp_observability::metrics::Metrics;
 
 use crate::applied_state::AppliedState;
 use crate::leader_contact::LeaderContact;

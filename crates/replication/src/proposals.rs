@@ -30,8 +30,8 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
-use xmpp_base::observability::trace::{self, Step};
 use xmpp_core::router::{ChunkHeader, Command, NodeRun};
+use xmpp_observability::trace::{self, Step};
 
 pub use xmpp_base::runtime::MAX_FAN_OUT;
 

@@ -1,7 +1,7 @@
 //! Shows what the latency of a stanza is made of: `xmpp-bench --trace`.
 //!
 //! Beside a load, two further bridges on the two followers exchange stanzas that the nodes trace
-//! ([`xmpp_base::observability::trace`]). The path between two followers is the longest one. The
+//! ([`xmpp_observability::trace`]). The path between two followers is the longest one. The
 //! times in the logs of all nodes are joined, which works because the nodes share the clock of this
 //! machine. Each line of a log adds some microseconds to the next step.
 
@@ -11,8 +11,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use anyhow::{Context as _, Result, ensure};
 use serde::Serialize;
 use tokio::time::{Instant, sleep, timeout};
-use xmpp_base::observability::trace::{MARK, Step, numbers};
 use xmpp_demo::files::find_binary;
+use xmpp_observability::trace::{MARK, Step, numbers};
 use xmpp_tests::lab::{Lab, TIMEOUT, until};
 
 use crate::load::{self, Ends, Load, Mode};

@@ -15,8 +15,8 @@ use axum::response::IntoResponse;
 use axum::routing::get;
 use axum::serve::Listener;
 use tokio_util::sync::CancellationToken;
-use xmpp_base::observability::metrics::CONTENT_TYPE;
 use xmpp_node_api::status::Readiness;
+use xmpp_observability::metrics::CONTENT_TYPE;
 
 use super::http::{self, Caller, Plain};
 

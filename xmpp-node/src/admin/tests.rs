@@ -7,7 +7,6 @@ use std::sync::Arc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, UnixStream};
 use tokio::task::JoinHandle;
-use xmpp_base::observability::metrics::Metrics;
 use xmpp_base::security::tls::test_pki::{Leaf, TestPki};
 use xmpp_base::security::tls::{PeerIdentity, Role, TlsClient};
 use xmpp_node_api::address::HostPort;
@@ -15,6 +14,7 @@ use xmpp_node_api::admin::{ErrorCode, Member, Secret};
 use xmpp_node_api::config::{Clients, Limits};
 use xmpp_node_api::status::ConnectionStatus;
 use xmpp_node_api::status::{NodeId, NodeStatus};
+use xmpp_observability::metrics::Metrics;
 
 use super::test_control::{BACKUP, TestControl, status};
 use super::*;

@@ -198,7 +198,7 @@ fn main() -> ExitCode {
 
     let served = async {
         if let Some(file) = arguments.log_file {
-            tokio::spawn(xmpp_base::observability::log_file::keep(file));
+            tokio::spawn(xmpp_base::runtime::log_file::keep(file));
         }
         return_free_memory()?;
         xmpp_base::runtime::stream_threads::start(arguments.threads.map(usize::from))?;

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::timeout;
-use xmpp_base::observability::metrics::Paced;
 use xmpp_core::local_query::{LocalQuery, Step};
 use xmpp_core::modules::store::Failure;
 use xmpp_core::stanza::Stanza;
+use xmpp_observability::metrics::Paced;
 
 use super::StreamContext;
 use super::bound::{Bound, PendingStanza};

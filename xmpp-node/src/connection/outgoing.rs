@@ -6,7 +6,7 @@ use std::pin::pin;
 use bytes::BytesMut;
 use futures::poll;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
-use xmpp_base::observability::trace::{self, Step};
+use xmpp_observability::trace::{self, Step};
 
 /// The write buffer. Its callers enforce the size limit. It frees its memory once it is written.
 #[derive(Debug, Default)]

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::Instant;
-use xmpp_base::observability::metrics::Paced;
 use xmpp_base::system::thread_cpu_time;
 use xmpp_core::modules::pubsub::cost as pubsub;
 use xmpp_core::router::{Router, SessionId};
 use xmpp_core::stanza::Stanza;
+use xmpp_observability::metrics::Paced;
 use xmpp_replication::meter::{Account, Claim, Cost};
 
 use super::StreamContext;

@@ -7,7 +7,6 @@ use std::time::Duration;
 use futures::future::OptionFuture;
 use tokio::time::Instant;
 use tracing::{debug, info};
-use xmpp_base::observability::metrics::Paced;
 use xmpp_base::security::sealing::{self, SealingError};
 use xmpp_core::error::{StanzaCondition, StreamCondition, StreamError};
 use xmpp_core::modules::jitsi::rules;
@@ -21,6 +20,7 @@ use xmpp_core::stream::Input;
 use xmpp_core::stream::client_state::ClientState;
 use xmpp_core::stream::confirmation::{Confirmation, Mode, Verdict};
 use xmpp_core::text::escape;
+use xmpp_observability::metrics::Paced;
 use xmpp_replication::applied_state::Signal;
 use xmpp_replication::proposals::{CHUNK_BYTES, Proposals};
 

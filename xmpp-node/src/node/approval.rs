@@ -16,12 +16,12 @@ use serde::Deserialize;
 use tokio::sync::{OnceCell, Semaphore};
 use tokio::time::{Instant, timeout};
 use tracing::warn;
-use xmpp_base::observability::metrics::approvals::{ApprovalMetrics, Outcome};
 use xmpp_base::runtime::managed;
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::applications::approval::{self, Hook, Question};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::ApprovalStatus;
+use xmpp_observability::metrics::approvals::{ApprovalMetrics, Outcome};
 
 use self::history::{Failure, History};
 use super::webhooks::receiver::{Post, Receiver};

@@ -17,11 +17,11 @@ use std::time::Duration;
 use secrecy::ExposeSecret as _;
 use tokio::time::sleep;
 use tracing::warn;
-use xmpp_base::observability::events::Event;
 use xmpp_base::runtime::ticks;
 use xmpp_base::security::identity::{self, Identity};
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_node_api::status::StoreStatus;
+use xmpp_observability::events::Event;
 use xmpp_replication::consensus::membership_check::MembershipState;
 use xmpp_replication::consensus::{ConsensusError, rescue};
 

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use tracing::{info, warn};
 use xmpp_base::runtime::ticks;
-use xmpp_base::security::tls::authorities::shared;
+use xmpp_base::security::tls::authorities::shared::{self, Sealed};
 use xmpp_base::system::spawn_blocking;
-use xmpp_core::modules::shared_certificate::{self, Command};
+use xmpp_core::modules::shared_certificate::{self, Certificate, Command};
 
 use super::Node;
 
@@ -33,7 +33,7 @@ impl Node {
         }
 
         let present = shared_certificate::get(&self.streams.applied.router()).cloned();
-        let (Some(present), Some(dir), Some(sealing)) = (
+        let (Some(Certificate { chain, key }), Some(dir), Some(sealing)) = (
             present,
             self.settings.tls.ca_dir(),
             self.streams.sealing.load_full(),
@@ -45,8 +45,10 @@ impl Node {
         let now = jiff::Timestamp::from_millisecond(self.streams.applied.now().cast_signed())?;
         let dir = dir.to_owned();
         let domain = self.settings.domain.clone();
+        let present = Sealed { chain, key };
         let renew = move || shared::renewed(&dir, &present, &domain, &sealing, now);
-        if let Some(next) = spawn_blocking(renew).await?? {
+        if let Some(Sealed { chain, key }) = spawn_blocking(renew).await?? {
+            let next = Certificate { chain, key };
             self.consensus.configure(&Command::Put(next).into()).await?;
             info!("the shared certificate was renewed");
         }

@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::Instant;
-use xmpp_base::observability::events::Event;
 use xmpp_node_api::status::NodeId;
+use xmpp_observability::events::Event;
 
 use super::{Node, WELCOME_PERIOD};
 

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
-use xmpp_base::observability::metrics::Metrics;
 use xmpp_node_api::status::Readiness;
+use xmpp_observability::metrics::Metrics;
 
 use crate::admin;
 use crate::admin::health::Health;

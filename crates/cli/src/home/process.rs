@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use tokio::time::sleep;
-use xmpp_base::observability::log_file;
+use xmpp_base::runtime::log_file;
 
 use super::{Home, damaged, local, node_file};
 use crate::Failure;

@@ -29,9 +29,9 @@ use openraft::impls::ProgressResponder;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until};
-use xmpp_base::observability::trace::{self, Step};
 use xmpp_base::warn;
 use xmpp_core::router::BatchBuilder;
+use xmpp_observability::trace::{self, Step};
 
 use super::StateMachine;
 use super::batch_linger::{Amount, Linger};

@@ -33,10 +33,10 @@ use bytes::Bytes;
 use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use xmpp_base::observability::events::Event;
 use xmpp_base::{info, system, warn};
 use xmpp_core::router::Router;
 use xmpp_node_api::status::Divergence;
+use xmpp_observability::events::Event;
 
 pub(super) use self::samples::Samples;
 use self::verdict::{Answer, Point, Question, Relation, Verdict};

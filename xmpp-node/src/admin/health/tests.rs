@@ -2,9 +2,9 @@
 
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
-use xmpp_base::observability::metrics::Metrics;
 use xmpp_node_api::config::{Clients, Limits};
 use xmpp_node_api::status::{ClockStatus, ExpiryHold, HoldCause, MemberClock};
+use xmpp_observability::metrics::Metrics;
 
 use super::*;
 

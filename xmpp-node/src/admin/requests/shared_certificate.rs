@@ -1,9 +1,9 @@
 //! The request `share_certificate`.
 
 use xmpp_base::runtime::managed;
-use xmpp_base::security::tls::authorities::shared;
+use xmpp_base::security::tls::authorities::shared::{self, Sealed};
 use xmpp_base::system::spawn_blocking;
-use xmpp_core::modules::shared_certificate::Command;
+use xmpp_core::modules::shared_certificate::{Certificate, Command};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
 use super::state::Writer;
@@ -22,12 +22,12 @@ pub(super) async fn share_certificate(state: &Writer, config: &Settings) -> Resu
     let dir = tls.ca_dir().ok_or_else(not_of_cluster)?.to_owned();
     let own = tls.shown().in_force();
     let read = spawn_blocking(move || shared::of_node(&dir, &own, &sealing)).await;
-    let certificate = read
+    let Sealed { chain, key } = read
         .unwrap_or_else(|error| Err(error.into()))
         .map_err(|error| AdminError::new(ErrorCode::Internal, format!("{error:#}")))?
         .ok_or_else(not_of_cluster)?;
 
-    let command = Command::Put(certificate).into();
+    let command = Command::Put(Certificate { chain, key }).into();
     Ok(state.propose(&command).await?)
 }
 

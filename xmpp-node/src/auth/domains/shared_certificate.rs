@@ -7,9 +7,9 @@
 use std::sync::Arc;
 
 use xmpp_base::security::tls::Shown;
-use xmpp_base::security::tls::authorities::shared;
+use xmpp_base::security::tls::authorities::shared::{self, Sealed};
 use xmpp_base::system;
-use xmpp_core::modules::shared_certificate;
+use xmpp_core::modules::shared_certificate::{self, Certificate};
 use xmpp_core::router::Router;
 use xmpp_net::issue::Facts;
 
@@ -33,7 +33,8 @@ impl Domains {
         let is_current = |it: &Opened| it.chain == stored.chain && Arc::ptr_eq(&it.own, &own);
         if !known.as_ref().is_some_and(is_current) {
             let sealing = self.sealing.load_full()?;
-            let usable = shared::open(stored, &self.first.settings.name, &sealing)
+            let Certificate { chain, key } = stored.clone();
+            let usable = shared::open(&Sealed { chain, key }, &self.first.settings.name, &sealing)
                 .inspect_err(|error| tracing::warn!(%error, "cannot use the shared certificate"))
                 .ok()
                 .filter(|(shown, _)| shown.key().cert.first().is_some_and(|it| own.is_like(it)))

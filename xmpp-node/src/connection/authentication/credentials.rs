@@ -10,7 +10,6 @@ use aws_lc_rs::hmac;
 use secrecy::ExposeSecret as _;
 use tokio::time::Instant;
 use tracing::info;
-use xmpp_base::observability::metrics::Outcome;
 use xmpp_base::runtime::admission::Source;
 use xmpp_base::system;
 use xmpp_core::modules::accounts::{self, Account};
@@ -18,6 +17,7 @@ use xmpp_core::modules::jitsi;
 use xmpp_core::scram::Credentials;
 use xmpp_core::stream::{FoundUser, Input};
 use xmpp_node_api::status::ClientRefusalCause;
+use xmpp_observability::metrics::Outcome;
 
 use crate::connection::StreamContext;
 

@@ -10,13 +10,13 @@ use std::time::Duration;
 use rustls::pki_types::CertificateDer;
 use secrecy::ExposeSecret as _;
 use tokio::time::Instant;
-use xmpp_base::observability::metrics::Outcome;
 use xmpp_base::runtime::admission::Source;
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_base::security::tls::is_valid_for;
 use xmpp_core::handshake;
 use xmpp_core::router::SealedSecret;
 use xmpp_node_api::status::RefusalReason;
+use xmpp_observability::metrics::Outcome;
 
 use crate::connection::StreamContext;
 

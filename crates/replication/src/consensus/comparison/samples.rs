@@ -180,9 +180,9 @@ const MIN_SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 #[cfg(test)]
 mod tests {
     use openraft::entry::RaftEntry as _;
-    use xmpp_base::observability::metrics::Metrics;
     use xmpp_core::router::{BatchBuilder, ChunkHeader, Command, NodeRun};
     use xmpp_node_api::config::{Clients, Limits};
+    use xmpp_observability::metrics::Metrics;
 
     use super::*;
     use crate::consensus::types::{Batch, LogId};

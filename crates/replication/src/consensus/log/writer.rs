@@ -12,7 +12,7 @@ use std::time::Duration;
 use openraft::LogIdOptionExt as _;
 use tokio::time::Instant;
 use xmpp_base::error;
-use xmpp_base::observability::trace::{self, Step};
+use xmpp_observability::trace::{self, Step};
 
 use super::super::files::{create_missing_dir, require_space};
 use super::super::trash::Trash;

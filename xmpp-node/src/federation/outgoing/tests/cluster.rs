@@ -14,7 +14,6 @@ use rustls::{RootCertStore, ServerConfig};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
-use xmpp_base::observability::metrics::Metrics;
 use xmpp_base::security::tls::provider;
 use xmpp_base::security::tls::test_pki::{Leaf, TestPki};
 use xmpp_core::framer::{self, Frame, Framer};
@@ -28,6 +27,7 @@ use xmpp_core::router::{
 use xmpp_core::stanza::{RoutedStanza, Stanza};
 use xmpp_core::stream::server::{DialbackSecret, header};
 use xmpp_node_api::config::{self, Clients};
+use xmpp_observability::metrics::Metrics;
 use xmpp_replication::applied_state::AppliedState;
 use xmpp_replication::leader_contact::LeaderContact;
 use xmpp_replication::proposals::Proposals;

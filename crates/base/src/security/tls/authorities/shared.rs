@@ -6,7 +6,6 @@ use anyhow::{Context as _, Result, anyhow};
 use jiff::Timestamp;
 use rcgen::KeyPair;
 use secrecy::ExposeSecret as _;
-use xmpp_core::modules::shared_certificate::Certificate;
 use xmpp_net::issue::Facts;
 use xmpp_node_api::admin::{self, Secret};
 
@@ -14,8 +13,17 @@ use super::{Authority, DOMAIN_CA, DOMAIN_NODE, first, read};
 use crate::security::sealing::SealingKey;
 use crate::security::tls::Shown;
 
+/// A certificate with its sealed key.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Sealed {
+    /// The certificate and that of its CA, in PEM.
+    pub chain: String,
+    /// The key in PEM, sealed.
+    pub key: Vec<u8>,
+}
+
 /// The node's certificate from the domain CA; `None` if the node presents another one, `own`.
-pub fn of_node(dir: &Path, own: &Shown, sealing: &SealingKey) -> Result<Option<Certificate>> {
+pub fn of_node(dir: &Path, own: &Shown, sealing: &SealingKey) -> Result<Option<Sealed>> {
     let chain = read(dir, DOMAIN_NODE.certificate)?;
     if !own.is_like(&first(&chain)?) || !Authority::read(dir, DOMAIN_CA)?.has_issued(&chain)? {
         return Ok(None);
@@ -23,11 +31,11 @@ pub fn of_node(dir: &Path, own: &Shown, sealing: &SealingKey) -> Result<Option<C
 
     let key = Secret::new(read(dir, DOMAIN_NODE.key)?);
     let key = sealing.seal(LABEL, key.expose().as_bytes())?;
-    Ok(Some(Certificate { chain, key }))
+    Ok(Some(Sealed { chain, key }))
 }
 
 /// The certificate for handshakes, and its dates.
-pub fn open(shared: &Certificate, domain: &str, sealing: &SealingKey) -> Result<(Shown, Facts)> {
+pub fn open(shared: &Sealed, domain: &str, sealing: &SealingKey) -> Result<(Shown, Facts)> {
     let facts = Facts::read(&shared.chain).context("the certificate is malformed")?;
     let pair = admin::Certificate {
         chain: shared.chain.clone(),
@@ -40,11 +48,11 @@ pub fn open(shared: &Certificate, domain: &str, sealing: &SealingKey) -> Result<
 /// The next certificate for the same key; `None` if it is not due, or is from another CA.
 pub fn renewed(
     dir: &Path,
-    shared: &Certificate,
+    shared: &Sealed,
     domain: &str,
     sealing: &SealingKey,
     now: Timestamp,
-) -> Result<Option<Certificate>> {
+) -> Result<Option<Sealed>> {
     let facts = Facts::read(&shared.chain).context("the certificate is malformed")?;
     if !facts.is_due(now) && facts.not_before <= now {
         return Ok(None);
@@ -56,13 +64,13 @@ pub fn renewed(
     }
 
     let pair = KeyPair::from_pem(key(shared, sealing)?.expose())?;
-    Ok(Some(Certificate {
+    Ok(Some(Sealed {
         chain: authority.serve(domain, &pair, now)?,
         key: shared.key.clone(),
     }))
 }
 
-fn key(shared: &Certificate, sealing: &SealingKey) -> Result<Secret> {
+fn key(shared: &Sealed, sealing: &SealingKey) -> Result<Secret> {
     let key = sealing.open(LABEL, &shared.key)?;
     Ok(Secret::new(str::from_utf8(key.expose_secret())?.to_owned()))
 }

@@ -10,7 +10,7 @@ use xmpp_node_api::config::{Clients, Limits};
 use xmpp_node_api::version::{COMMIT, NUMBER};
 
 use super::{Metrics, Named, signed, web};
-use crate::runtime::MAX_FAN_OUT;
+use xmpp_base::runtime::MAX_FAN_OUT;
 
 /// Registers the metrics of a table with rows `"name": metric, "help text";`.
 macro_rules! register {

@@ -24,12 +24,12 @@ use tokio::time::Instant;
 use xmpp_node_api::status::{ClientRefusal, ClientRefusalCause, RefusalReason, RefusalStatus};
 use xmpp_node_api::time::Timestamp;
 
-use crate::info;
-use crate::observability::events::Event;
-use crate::runtime::admission::Source;
-use crate::runtime::token_bucket::TokenBucket;
-use crate::system::{self, HashMap};
+use crate::events::Event;
 use clients::ClientRefusals;
+use xmpp_base::info;
+use xmpp_base::runtime::admission::Source;
+use xmpp_base::runtime::token_bucket::TokenBucket;
+use xmpp_base::system::{self, HashMap};
 
 /// Records of bridges: as many as a cluster can have of them.
 pub const MAX_BRIDGE_RECORDS: usize = 4096;

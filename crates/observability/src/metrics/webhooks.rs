@@ -13,7 +13,7 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use xmpp_node_api::admin::WebhookStatus;
 
 use super::signed;
-use crate::system;
+use xmpp_base::system;
 
 /// See the module documentation.
 #[derive(Clone, Debug, Default)]

@@ -10,8 +10,8 @@ use std::time::UNIX_EPOCH;
 use memchr::memmem;
 use tracing::{Level, enabled, trace};
 
-use crate::log_target;
-use crate::system;
+use xmpp_base::log_target;
+use xmpp_base::system;
 
 /// What stands before the number of a stanza that shall be followed.
 pub const MARK: &str = "xmpp-trace-";

@@ -5,7 +5,7 @@
 //! [`Event::tell`]. The text of an event is its `Display`, and its fields hold the same facts.
 //! `docs/reference/logs.md` lists all events, which a test checks. No event contains a secret.
 //!
-//! Bounds: the names in an event have at most 253 bytes. [`crate::observability::refusals`] decides
+//! Bounds: the names in an event have at most 253 bytes. [`crate::refusals`] decides
 //! how many refusals are logged.
 
 use std::fmt;
@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use xmpp_node_api::status::{Divergence, NodeId, RefusalReason};
 
-use crate::observability::metrics::StreamEnd;
-use crate::{error, info, warn};
+use crate::metrics::StreamEnd;
+use xmpp_base::{error, info, warn};
 
 /// An event of the cluster, as this node sees it, or of a bridge at this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -416,7 +416,7 @@ mod tests {
 
     #[test]
     fn every_event_has_its_text_and_the_page_of_logs_has_it_too() {
-        let page = include_str!("../../../../docs/reference/logs.md");
+        let page = include_str!("../../../docs/reference/logs.md");
         for (event, text) in texts() {
             assert_eq!(event.to_string(), text);
             assert!(

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use xmpp_node_api::status::{ClientRefusal, ClientRefusalCause};
 use xmpp_node_api::time::Timestamp;
 
-use crate::runtime::admission::Source;
+use xmpp_base::runtime::admission::Source;
 
 /// The least time between two lines for one cause, in milliseconds.
 const MIN_LINE_INTERVAL_MS: u64 = 10_000;

@@ -520,7 +520,7 @@ fn signed(value: u64) -> i64 {
     i64::try_from(value).unwrap_or(i64::MAX)
 }
 
-/// The limits that may refuse a connection, see [`crate::runtime::admission`], or a session.
+/// The limits that may refuse a connection, see [`xmpp_base::runtime::admission`], or a session.
 const LIMITS: [&str; 6] = [
     "connections",
     "connections_per_address",
