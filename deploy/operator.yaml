@@ -19,8 +19,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: xmpp-operator-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: xmpp-operator-0.9.0
 ---
 # Source: xmpp-operator/templates/bridge-crd.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -28,7 +28,7 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     helm.sh/resource-policy: keep
-    xmppcluster.dev/release: 0.8.0
+    xmppcluster.dev/release: 0.9.0
   name: xmppbridges.xmppcluster.dev
 spec:
   group: xmppcluster.dev
@@ -306,7 +306,7 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     helm.sh/resource-policy: keep
-    xmppcluster.dev/release: 0.8.0
+    xmppcluster.dev/release: 0.9.0
   name: xmppclusters.xmppcluster.dev
 spec:
   group: xmppcluster.dev
@@ -6643,8 +6643,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: xmpp-operator-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: xmpp-operator-0.9.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: ["xmppcluster.dev"]
@@ -6662,8 +6662,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: xmpp-operator-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: xmpp-operator-0.9.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -6683,8 +6683,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: xmpp-operator-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: xmpp-operator-0.9.0
 rules:
   - apiGroups: [""]
     resources: ["nodes"]
@@ -6701,8 +6701,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: xmpp-operator-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: xmpp-operator-0.9.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -6725,8 +6725,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: xmpp-operator-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: xmpp-operator-0.9.0
 rules:
   - apiGroups: ["xmppcluster.dev"]
     resources: ["xmppclusters"]
@@ -6797,8 +6797,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: xmpp-operator-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: xmpp-operator-0.9.0
 rules:
   - apiGroups: ["coordination.k8s.io"]
     resources: ["leases"]
@@ -6820,8 +6820,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: xmpp-operator-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: xmpp-operator-0.9.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -6843,8 +6843,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: xmpp-operator-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: xmpp-operator-0.9.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -6866,8 +6866,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: xmpp-operator-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: xmpp-operator-0.9.0
 spec:
   replicas: 2
   selector:
@@ -6882,8 +6882,8 @@ spec:
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: xmpp-operator
         app.kubernetes.io/part-of: xmpp-cluster
-        app.kubernetes.io/version: 0.8.0
-        helm.sh/chart: xmpp-operator-0.8.0
+        app.kubernetes.io/version: 0.9.0
+        helm.sh/chart: xmpp-operator-0.9.0
     spec:
       serviceAccountName: xmpp-operator
       enableServiceLinks: false
@@ -6895,7 +6895,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: xmpp-operator
-          image: "localhost/xmpp-operator:0.8.0"
+          image: "localhost/xmpp-operator:0.9.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME
@@ -6911,7 +6911,7 @@ spec:
             - name: XMPP_OPERATOR_LEASE
               value: "xmpp-operator"
             - name: XMPP_NODE_IMAGE
-              value: "localhost/xmpp-node:0.8.0"
+              value: "localhost/xmpp-node:0.9.0"
             - name: XMPP_OPERATOR_READ_NODES
               value: "true"
             - name: XMPP_LOG
@@ -6963,8 +6963,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: xmpp-operator-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: xmpp-operator-0.9.0
 spec:
   failurePolicy: Ignore
   matchConstraints:
@@ -7004,8 +7004,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: xmpp-operator-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: xmpp-operator-0.9.0
 spec:
   failurePolicy: Ignore
   matchConstraints:
@@ -7042,8 +7042,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: xmpp-operator-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: xmpp-operator-0.9.0
 spec:
   policyName: xmpp-operator-copies
   validationActions: ["Deny"]
@@ -7059,8 +7059,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: xmpp-operator-0.8.0
+    app.kubernetes.io/version: 0.9.0
+    helm.sh/chart: xmpp-operator-0.9.0
 spec:
   policyName: xmpp-operator-resources
   validationActions: ["Deny"]

@@ -34,7 +34,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: callbridge
-          image: localhost/xmpp-node:0.8.0
+          image: localhost/xmpp-node:0.9.0
           command: ["callbridge"]
           args: ["--binding", "/bindings/xmpp", "--status"]
           resources:

@@ -265,7 +265,7 @@ spec:
     jobEgress: []
   # Delay before a pod is stopped. Set it to the cache TTL of the Kubernetes DNS server.
   drainSeconds: 30
-  image: registry.example.test/xmpp-node:0.8.0
+  image: registry.example.test/xmpp-node:0.9.0
   imagePullPolicy: Always
   # OnRequest (default) waits for your approval. Automatic updates one cluster at a time during updateWindow.
   updatePolicy: Automatic

@@ -22,7 +22,7 @@ metadata:
 spec:
   domain: example.test
   replicas: 3
-  image: localhost/xmpp-node:0.8.0
+  image: localhost/xmpp-node:0.9.0
   bridges:
     - name: cb1
     - name: cb2

@@ -109,7 +109,7 @@ spec:
               value: /etc/xmpp/trusted-ca/file
             - name: SSL_CERT_DIR
               value: /etc/ssl/certs
-            image: registry.example.test/xmpp-node:0.8.0
+            image: registry.example.test/xmpp-node:0.9.0
             imagePullPolicy: Always
             name: xmpp
             resources:
@@ -275,7 +275,7 @@ spec:
               value: /etc/xmpp/trusted-ca/file
             - name: SSL_CERT_DIR
               value: /etc/ssl/certs
-            image: registry.example.test/xmpp-node:0.8.0
+            image: registry.example.test/xmpp-node:0.9.0
             imagePullPolicy: Always
             name: xmpp
             resources:
@@ -413,7 +413,7 @@ spec:
           value: /etc/xmpp/trusted-ca/file
         - name: SSL_CERT_DIR
           value: /etc/ssl/certs
-        image: registry.example.test/xmpp-node:0.8.0
+        image: registry.example.test/xmpp-node:0.9.0
         imagePullPolicy: Always
         name: xmpp
         resources:

@@ -24,6 +24,7 @@ pub const fn max_level(release: Release) -> Option<i32> {
         (0, 6) => Some(8),
         (0, 7) => Some(9),
         (0, 8) => Some(10),
+        (0, 9) => Some(11),
         _ => None,
     }
 }

@@ -12,12 +12,14 @@ const V0_5: Level = Level(7);
 const V0_6: Level = Level(8);
 const V0_7: Level = Level(9);
 const V0_8: Level = Level(10);
+const V0_9: Level = Level(11);
 
 impl Level {
     /// The software version that clients are told at this level (XEP-0092).
     pub fn software_version(self) -> &'static str {
         // Release 0.2 also answers "0.1".
         let releases = [
+            (V0_9, "0.9"),
             (V0_8, "0.8"),
             (V0_7, "0.7"),
             (V0_6, "0.6"),

@@ -1246,7 +1246,7 @@ spec:
           value: /etc/ssl/certs
         - name: TZ
           value: UTC
-        image: registry.example.test/xmpp-node:0.8.0
+        image: registry.example.test/xmpp-node:0.9.0
         imagePullPolicy: Always
         livenessProbe:
           failureThreshold: 6
