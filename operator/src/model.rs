@@ -25,7 +25,7 @@ pub(crate) use self::condition::{pod_in_message, pod_message};
 pub use self::failures::Failures;
 pub use self::problem::Problem;
 pub use self::quantity::quantity;
-pub use self::step::{Plan, Step, Waiting};
+pub use self::step::{Plan, Step, Waiting, Why};
 
 /// The operator's record of a cluster, kept in the ConfigMap `<cluster>-cluster`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

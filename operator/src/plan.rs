@@ -54,7 +54,7 @@ use xmpp_node_api::status::reason::AWAITS_MEMBERS;
 
 use crate::members::view::{Containers, Pod, View};
 use crate::model::names::Names;
-use crate::model::{Plan, Record, Step, SurvivingMembers, Waiting};
+use crate::model::{Plan, Record, Step, SurvivingMembers, Waiting, Why};
 
 /// *Pure.* Decides the next step, and how many pods there should be meanwhile.
 pub fn plan(names: &Names, view: &View) -> Plan {
@@ -64,7 +64,10 @@ pub fn plan(names: &Names, view: &View) -> Plan {
         keep = keep.max(view.pods_for_all_volumes());
     }
 
-    let (step, why) = next(names, view);
+    let (step, why) = match next(names, view) {
+        Some((step, text)) => (step, Why::Text(text)),
+        None => (Step::Rest, Why::AsDesired),
+    };
     let replicas = match step {
         Step::Wait(Waiting::Paused) if view.replicas > 0 => view.replicas,
         Step::Wait(Waiting::Hibernated | Waiting::Separation | Waiting::Copy) => 0,
@@ -87,7 +90,7 @@ impl Plan {
         match self.step {
             Step::Rest => Self {
                 step: Step::Wait(Waiting::Controllers),
-                why: UNOBSERVED.to_owned(),
+                why: UNOBSERVED.to_owned().into(),
                 ..self
             },
             _ => self,
@@ -97,67 +100,65 @@ impl Plan {
     /// This plan while the members do not have what the spec asks for.
     #[must_use]
     pub fn after_failed_update(mut self) -> Self {
-        if self.why == DESIRED {
-            "the failed update waits for an edit, or for its next attempt"
-                .clone_into(&mut self.why);
+        if self.why == Why::AsDesired {
+            let text = "the failed update waits for an edit, or for its next attempt";
+            self.why = text.to_owned().into();
         }
         self
     }
 }
-
-const DESIRED: &str = "the cluster is in the desired state";
 
 /// Explains a wait for controllers that have not observed the latest changes yet.
 const UNOBSERVED: &str = "Kubernetes has not observed the latest changes yet";
 
 type Next = (Step, String);
 
-fn next(names: &Names, view: &View) -> Next {
+fn next(names: &Names, view: &View) -> Option<Next> {
     if view.paused {
-        return wait(
+        return Some(wait(
             Waiting::Paused,
             "spec.paused is true: set it to false to resume reconciliation",
-        );
+        ));
     }
 
     // Hibernating would end a pod whose claim was deleted, and its volume with it. So the plan goes
     // on until that member is replaced.
     let would_lose_volume = |pod: &Pod| pod.claim_deleted && !pod.terminating;
     if view.hibernated && !view.pods.iter().any(would_lose_volume) {
-        return wait(
+        return Some(wait(
             Waiting::Hibernated,
             "spec.hibernated is true: all pods are stopped and the data is kept; set it to false to start \
              the cluster",
-        );
+        ));
     }
 
     // A copy that cannot start yet, and going back to a backup, concern all pods at once, so no
     // step for a single member may come in between.
     if let Some((what, why)) = &view.copy_waits {
-        return wait(*what, why);
+        return Some(wait(*what, why));
     }
 
     if let Some(next) = &view.going_back {
-        return next.clone();
+        return Some(next.clone());
     }
 
     // This restart needs no leader, because the broken pods may be why there is none.
     if let Some(next) = restart_broken(view) {
-        return next;
+        return Some(next);
     }
 
     // Only the owner can tell whether a volume with another cluster's data may go.
     if let Some(next) = foreign_volume(view) {
-        return next;
+        return Some(next);
     }
 
     let id = match &view.record {
         Record::Started(id) => id,
         Record::New(id) => {
-            return repair::without_leader(view).unwrap_or_else(|| first_start(view, id));
+            return Some(repair::without_leader(view).unwrap_or_else(|| first_start(view, id)));
         }
         // A lost record must not make a cluster that has data look like a new one.
-        Record::Lost => return recover_record(view),
+        Record::Lost => return Some(recover_record(view)),
     };
 
     // Only a leader can change the membership. Without one, the plan can only recover from a lost
@@ -165,7 +166,7 @@ fn next(names: &Names, view: &View) -> Next {
     let Some(group) = view.group() else {
         let surviving = view.surviving.as_ref().map(SurvivingMembers::next);
         let next = surviving.or_else(|| repair::without_leader(view));
-        return next.unwrap_or_else(|| leaderless(names, view, id));
+        return Some(next.unwrap_or_else(|| leaderless(names, view, id)));
     };
 
     // Members join before others are scaled down, replaced or restarted, so that those steps find
@@ -193,7 +194,7 @@ fn next(names: &Names, view: &View) -> Next {
             Some((Step::Wait(what), why)) => waits = waits.or(Some((Step::Wait(what), why))),
             // A step that keeps failing lets the later ones pass, since one may be its correction.
             Some(found) if view.failures.persist(&found.0) => failing.push(found),
-            Some(found) => return found,
+            Some(found) => return Some(found),
             None => {}
         }
     }
@@ -202,14 +203,13 @@ fn next(names: &Names, view: &View) -> Next {
     let retry = failing
         .into_iter()
         .min_by_key(|it| view.failures.count(&it.0));
-    retry.or(waits).unwrap_or_else(|| {
+    retry.or(waits).or_else(|| {
         if view.unobserved {
             // Pods that look up to date may still turn out to be outdated.
-            wait(Waiting::Controllers, UNOBSERVED)
-        } else if let Some(pod) = view.pods.iter().find(|it| it.is_unschedulable()) {
-            (Step::Rest, format!("{} {}", pod.name, why_unavailable(pod)))
+            Some(wait(Waiting::Controllers, UNOBSERVED))
         } else {
-            (Step::Rest, DESIRED.to_owned())
+            let pod = view.pods.iter().find(|it| it.is_unschedulable())?;
+            Some((Step::Rest, format!("{} {}", pod.name, why_unavailable(pod))))
         }
     })
 }

@@ -203,7 +203,7 @@ pub fn condition(
         plan.step,
         Step::Wait(Waiting::Confirmation) | Step::StartAnew
     );
-    let waiting = (None, "Waiting", plan.why.clone());
+    let waiting = (None, "Waiting", plan.why.to_string());
     let (holds, reason, message) = match (record, restored) {
         (Record::New(_) | Record::Lost, _) => waiting,
         (Record::Started(_), _) if has_lost_data => waiting,

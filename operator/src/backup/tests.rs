@@ -236,7 +236,7 @@ fn plan_of(step: Step) -> Plan {
     Plan {
         replicas: 3,
         step,
-        why: "the reason".to_owned(),
+        why: "the reason".to_owned().into(),
     }
 }
 

@@ -1,6 +1,8 @@
 //! The steps that a plan can name, and the reasons to wait.
 
 use std::collections::BTreeSet;
+use std::fmt;
+use std::ops::Deref;
 
 use xmpp_node_api::status::NodeId;
 
@@ -12,7 +14,39 @@ pub struct Plan {
     /// The one step to take.
     pub step: Step,
     /// Why this step is due, or what the cluster waits for: shown in status and events.
-    pub why: String,
+    pub why: Why,
+}
+
+/// The explanation of a [`Plan`]. It reads as its text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Why {
+    /// The planner has found nothing to do or to wait for.
+    AsDesired,
+    /// Any other explanation.
+    Text(String),
+}
+
+impl From<String> for Why {
+    fn from(text: String) -> Self {
+        Self::Text(text)
+    }
+}
+
+impl Deref for Why {
+    type Target = str;
+
+    fn deref(&self) -> &str {
+        match self {
+            Self::AsDesired => "the cluster is in the desired state",
+            Self::Text(text) => text,
+        }
+    }
+}
+
+impl fmt::Display for Why {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self)
+    }
 }
 
 /// One step. At most one is taken in a reconciliation.

@@ -51,7 +51,7 @@ pub(super) fn answer(picture: &Picture, output: Output) -> Answer {
             let plan = plan(&picture.cluster.names, &picture.view());
             let now = Now {
                 step: plan.step.name(),
-                message: plan.why,
+                message: plan.why.to_string(),
                 replicas: plan.replicas,
             };
             (Some(now), None)

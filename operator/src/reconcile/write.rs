@@ -161,6 +161,6 @@ fn joint_restart(ctx: &ReconcileContext<'_>) -> Plan {
     Plan {
         replicas: 0,
         step: Step::Wait(Waiting::JointRestart),
-        why,
+        why: why.into(),
     }
 }

@@ -59,7 +59,7 @@ pub(super) fn all(
         Step::Wait(Waiting::Hibernated) if !found.view.pods.is_empty() => (true, "Hibernating"),
         _ => progress(&found.plan.step),
     };
-    let why = found.plan.why.as_str();
+    let why = &*found.plan.why;
     conditions.set("Progressing", Some(progress), reason, why);
 
     match group {
@@ -300,7 +300,10 @@ fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
             | Waiting::Quorum
             | Waiting::RestoreFailed
             | Waiting::Recovery),
-        ) => Some((waiting_reason(*waiting).to_owned(), found.plan.why.clone())),
+        ) => Some((
+            waiting_reason(*waiting).to_owned(),
+            found.plan.why.to_string(),
+        )),
         _ => None,
     }
 }
@@ -361,7 +364,7 @@ fn ready(
         }
         (None, step) => {
             let (_, reason) = progress(step);
-            (false, reason.to_owned(), found.plan.why.clone())
+            (false, reason.to_owned(), found.plan.why.to_string())
         }
     };
     conditions.set("Ready", Some(holds), &reason, &message);

@@ -57,7 +57,7 @@ impl World {
             plan: Plan {
                 replicas: 3,
                 step: Step::Rest,
-                why: "the cluster is as desired".to_owned(),
+                why: "the cluster is as desired".to_owned().into(),
             },
             refused_object: None,
             conflicts: Vec::new(),

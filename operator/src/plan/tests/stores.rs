@@ -26,7 +26,7 @@ fn next(mut view: View, change: impl Fn(&mut View)) -> [String; 2] {
             step: Step::Wait(Waiting::Stores),
             why,
             ..
-        } => why,
+        } => why.to_string(),
         Plan { step, .. } => format!("{} {}", step.name(), step.pod().unwrap_or_default()),
     };
     let first = told(&view);

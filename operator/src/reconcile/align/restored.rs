@@ -217,7 +217,7 @@ pub(in crate::reconcile) fn hold(ctx: &ReconcileContext<'_>, plan: Plan) -> Plan
     match waits_for(ctx) {
         Some(why) if plan.step == Step::Rest => Plan {
             step: Step::Wait(Waiting::Restore),
-            why,
+            why: why.into(),
             ..plan
         },
         _ => plan,

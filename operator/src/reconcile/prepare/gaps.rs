@@ -24,7 +24,7 @@ impl Reconciler {
     ) -> Result<Plan> {
         self.update_lock.release(ctx.cluster);
         done.refused = Some((gap.reason.to_owned(), gap.message.clone()));
-        plan.why.clone_from(&gap.message);
+        plan.why = gap.message.clone().into();
 
         // No missing field could let a copy keep its original's host names and backups.
         if ctx.cluster.is_isolated() {

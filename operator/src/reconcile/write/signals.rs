@@ -66,7 +66,7 @@ pub(in crate::reconcile) fn guard(ctx: &ReconcileContext<'_>, plan: Plan) -> Pla
 
     Plan {
         step: Step::Wait(Waiting::Restore),
-        why,
+        why: why.into(),
         ..plan
     }
 }

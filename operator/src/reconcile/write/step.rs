@@ -42,7 +42,14 @@ impl Reconciler {
             Ok(Taken::No) => Ok((plan, false)),
             Ok(Taken::NotNow(why)) => {
                 let step = Step::Wait(Waiting::Members);
-                Ok((Plan { step, why, ..plan }, false))
+                Ok((
+                    Plan {
+                        step,
+                        why: why.into(),
+                        ..plan
+                    },
+                    false,
+                ))
             }
             Ok(Taken::Yes) => {
                 let namespace = &ctx.cluster.names.namespace;
@@ -50,7 +57,7 @@ impl Reconciler {
                     cluster,
                     namespace,
                     step,
-                    why = plan.why,
+                    why = &*plan.why,
                     "completed a reconciliation step"
                 );
                 self.metrics.stepped(step);
@@ -58,7 +65,7 @@ impl Reconciler {
                     warning: false,
                     reason: step.to_owned(),
                     subject: plan.step.pod().unwrap_or_default().to_owned(),
-                    note: plan.why.clone(),
+                    note: plan.why.to_string(),
                 };
                 self.access.publish(ctx.resource, event).await;
                 Ok((plan, true))
@@ -79,7 +86,13 @@ impl Reconciler {
                         ctx.cluster.names.zone
                     );
                 }
-                Ok((Plan { why, ..plan }, true))
+                Ok((
+                    Plan {
+                        why: why.into(),
+                        ..plan
+                    },
+                    true,
+                ))
             }
             Err(error) => Err(error),
         }
