@@ -20,8 +20,8 @@
 
 // The released library `callbridge` exposes types that programs name by these paths.
 pub use xmpp_protocol::{
-    backoff, error, framer, handshake, hashed_token, jid, ns, scram, srv, stanza, text, user_agent,
-    xml,
+    backoff, error, framer, handshake, hashed_token, jid, ns, password, scram, srv, stanza, text,
+    user_agent, xml,
 };
 use xmpp_protocol::{data_form, tag};
 

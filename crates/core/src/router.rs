@@ -7,8 +7,10 @@
 //! the entry with index i therefore have the same state at i, and [`Router::digest`] lets anybody
 //! check that.
 //!
-//! This module is the *kernel*. It owns sessions, queues, the ledger and the quotas, and knows no
-//! feature: those are in [`crate::modules`], and cannot see the fields of [`Router`]. In reading
+//! This module is the *kernel*. It owns sessions, queues, the ledger and the quotas. The features
+//! are in [`crate::modules`], and cannot see the fields of [`Router`]. The kernel reaches them
+//! through hooks. It names a module only where routing, sessions, shares or a released format
+//! depend on it, and `KERNEL` in `tests/router/src/dependencies.rs` lists each such use. In reading
 //! order:
 //!
 //! | Module | Contents |

@@ -18,6 +18,7 @@
 //! | [`xml`], [`data_form`] | write XML, escaped by construction; data forms (XEP-0004) |
 //! | [`stanza`] | reads a stanza's start tag, rewrites it, and writes error replies |
 //! | [`handshake`] | the digest that authenticates a component (XEP-0114) |
+//! | [`password`] | the form in which passwords are compared (RFC 4013) |
 //! | [`scram`] | how a client proves that it knows its password (RFC 5802) |
 //! | [`hashed_token`] | how a client proves that it has a token (XEP-0484) |
 //! | [`user_agent`] | how a client describes its device (XEP-0388) |
@@ -35,6 +36,7 @@ pub mod handshake;
 pub mod hashed_token;
 pub mod jid;
 pub mod ns;
+pub mod password;
 pub mod scram;
 pub mod srv;
 pub mod stanza;

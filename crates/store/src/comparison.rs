@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use xmpp_core::modules::store::{Change, Collection, Record, RowId};
+use xmpp_rules::rows::{Change, Collection, Record, RowId};
 
 use crate::Batch;
 

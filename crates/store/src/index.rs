@@ -15,7 +15,7 @@
 //! nothing, and with a *shard* of blocks, so adding or removing a block changes only a small part
 //! of a large archive's index.
 //!
-//! [`Query::matches`]: xmpp_core::modules::store::Query::matches
+//! [`Query::matches`]: xmpp_rules::rows::Query::matches
 
 mod summary;
 mod terms;
@@ -68,7 +68,6 @@ impl Range {
         self.after < position && position <= self.through
     }
 
-    #[cfg(feature = "postgresql")]
     fn intersection(self, other: Self) -> Option<Self> {
         let after = self.after.max(other.after);
         let through = self.through.min(other.through);
@@ -87,7 +86,6 @@ pub(crate) struct Block {
 }
 
 /// A part of the range of a query.
-#[cfg(feature = "postgresql")]
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Span {
     Scanned(Range),
@@ -125,7 +123,6 @@ impl Layout {
     }
 
     /// Divides the range of a query, in its direction.
-    #[cfg(feature = "postgresql")]
     pub(crate) fn spans(&self, range: Range, backwards: bool) -> Vec<Span> {
         let scanned = |after, through| {
             range

@@ -1,5 +1,5 @@
 //! The databases that take the records of the journal, and answer queries.
-//! [`xmpp_core::modules::store::Model`] defines what both mean.
+//! [`xmpp_rules::rows::Model`] defines what both mean.
 //!
 //! All calls block, so a node makes them on threads. A database keeps erasures for ever, as a few
 //! numbers without text: so [`Database::read`] can bring a copy of any age up to date. From schema
@@ -12,7 +12,6 @@
 mod comparison;
 mod holes;
 mod index;
-#[cfg(feature = "postgresql")]
 mod postgresql;
 mod shared;
 mod sqlite;
@@ -23,7 +22,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use xmpp_core::modules::store::{
+use xmpp_rules::rows::{
     Answer, Collection, Failure, MAX_PAGE_ROWS, PAGE_BYTES, Page, Query, Record, Row,
 };
 

@@ -26,7 +26,7 @@ use std::time::Duration;
 
 use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
-use xmpp_core::modules::store::{Answer, Collection, Query};
+use xmpp_rules::rows::{Answer, Collection, Query};
 
 use self::connection::{CallError, Pool};
 use self::head::{Head, begin_reading, lock, set_owner};

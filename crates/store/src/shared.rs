@@ -75,16 +75,6 @@ pub fn postgresql(
     cluster: &str,
     epochs: &[Epoch],
 ) -> Result<Arc<dyn Shared>, Error> {
-    #[cfg(feature = "postgresql")]
-    return Ok(Arc::new(crate::postgresql::Postgresql::new(
-        url, ca, cluster, epochs,
-    )?));
-    #[cfg(not(feature = "postgresql"))]
-    {
-        let _ = (url, ca, cluster, epochs);
-        Err(Error::Failed(
-            "this binary was built by `make demo` without the PostgreSQL driver; rebuild it with `cargo build`"
-                .to_owned(),
-        ))
-    }
+    let database = crate::postgresql::Postgresql::new(url, ca, cluster, epochs)?;
+    Ok(Arc::new(database))
 }

@@ -33,7 +33,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OpenFlags};
-use xmpp_core::modules::store::{Answer, Collection, Content, Query, Record, RowId};
+use xmpp_rules::rows::{Answer, Collection, Content, Query, Record, RowId};
 
 pub use self::checking::{IndexCheck, IndexPosition, Lost};
 use self::schema::{VERSION, is_latest, is_upgraded, version};

@@ -6,7 +6,7 @@ mod eras;
 mod updates;
 
 use fastrand::Rng;
-use xmpp_core::modules::store::{
+use xmpp_rules::rows::{
     Change, Collection, Content, Data, Failure, Model, PAGE_BYTES, Query, Record, Row, RowId,
 };
 

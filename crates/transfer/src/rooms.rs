@@ -1,7 +1,7 @@
 //! Converts the settings and affiliations of rooms.
 
 use xmpp_core::modules::muc::{self, Affiliation, Role, Switch, Switches};
-use xmpp_core::router::{Level, Leveled};
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AffiliationName, RoleName, RoomSettings};
 
 /// The roles that an occupant can have, in the order of [`muc::RoomSettings::silent_roles`].

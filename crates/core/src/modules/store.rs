@@ -17,16 +17,17 @@ mod deferred;
 pub mod disabled_chat;
 mod eras;
 mod loads;
-mod model;
 mod owners;
-mod query;
-mod record;
 mod unwritten;
 
 use std::collections::{BTreeMap, VecDeque};
 
 use serde::{Deserialize, Serialize};
 use siphasher::sip128::SipHasher24;
+pub use xmpp_rules::rows::{
+    Answer, Change, Collection, Content, Data, Failure, MAX_PAGE_ROWS, Model, PAGE_BYTES, Page,
+    Query, Record, Row, RowId, era_of, id_time, time_of_day,
+};
 
 pub(super) use self::access::{
     append, append_if_spare, claim, has_space_for_file, is_on, last_row, look_up, new_collection,
@@ -35,13 +36,10 @@ pub(super) use self::access::{
 pub(super) use self::deferred::defer;
 pub use self::deferred::{Completion, Deferred, Rows, outline};
 use self::disabled_chat::Selection;
-pub(super) use self::eras::{admit, advance, era_of, time_of_day_at};
-pub use self::eras::{era, first_kept, id_time, time_of_day};
+pub(super) use self::eras::{admit, advance, time_of_day_at};
+pub use self::eras::{era, first_kept};
 pub(super) use self::loads::{load, loads};
-pub use self::model::Model;
 pub use self::owners::Owners;
-pub use self::query::{Answer, Failure, MAX_PAGE_ROWS, PAGE_BYTES, Page, Query};
-pub use self::record::{Change, Collection, Content, Data, Record, Row, RowId};
 use crate::module::{Event, Module, Stored};
 use crate::router::{
     Budget, ConfigureError, Digest, Effects, Level, Merged, Router, SessionId, checksum_numbers,

@@ -4,7 +4,7 @@
 //! searched. A summary only lists them, and leaves the work to the query. Its bytes are stored, so
 //! their layout is part of the schema. All numbers are little-endian.
 
-use xmpp_core::modules::store::Row;
+use xmpp_rules::rows::Row;
 
 use super::terms::{HASH_BITS, grams};
 use super::{BLOCK_BYTES, BLOCK_ROWS, RowPosition, Term};

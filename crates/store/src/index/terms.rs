@@ -7,7 +7,7 @@
 //! Terms are hashes of 14 bits, which bounds the size of a document whatever its text is. They are
 //! stored, so their definition is part of the schema.
 
-use xmpp_core::modules::store::{Query, Row};
+use xmpp_rules::rows::{Query, Row};
 
 use super::{BLOCK_BYTES, BLOCK_ROWS};
 

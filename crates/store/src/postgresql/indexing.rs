@@ -10,7 +10,7 @@ use std::fmt::Write as _;
 
 use tokio_postgres::Client;
 use tokio_postgres::types::Type;
-use xmpp_core::modules::store::Content;
+use xmpp_rules::rows::Content;
 
 use super::connection::CallError;
 use super::reading::bounded;

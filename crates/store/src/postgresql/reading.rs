@@ -7,7 +7,7 @@ use std::time::Instant;
 use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
-use xmpp_core::modules::store::{Answer, Collection, Failure, MAX_PAGE_ROWS, Query, Record, RowId};
+use xmpp_rules::rows::{Answer, Collection, Failure, MAX_PAGE_ROWS, Query, Record, RowId};
 
 use super::candidates::{Candidates, Part};
 use super::connection::CallError;

@@ -1,7 +1,7 @@
 //! The tables, and how values are kept in their columns. Later releases may only add to them.
 
 use tokio_postgres::{Client, SimpleQueryMessage};
-use xmpp_core::modules::store::{Change, Collection, Content, Data, Record, Row, RowId};
+use xmpp_rules::rows::{Change, Collection, Content, Data, Record, Row, RowId};
 
 use super::connection::CallError;
 use crate::Error;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use tempfile::{TempDir, tempdir};
-use xmpp_core::modules::store::Change;
+use xmpp_rules::rows::Change;
 
 use super::head::FREE;
 use super::*;

@@ -2,7 +2,7 @@
 
 use tokio_postgres::Client;
 use tokio_postgres::types::{ToSql, Type};
-use xmpp_core::modules::store::{Change, Collection, Record, Row, RowId};
+use xmpp_rules::rows::{Change, Collection, Record, Row, RowId};
 
 use super::connection::CallError;
 use super::indexing::tracked;

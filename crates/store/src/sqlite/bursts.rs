@@ -10,7 +10,7 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::Connection;
-use xmpp_core::modules::store::{Change, Record, Row};
+use xmpp_rules::rows::{Change, Record, Row};
 
 use super::indexing::{read_rows, tail};
 use super::places::count;

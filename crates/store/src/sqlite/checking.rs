@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use rusqlite::{Connection, OptionalExtension as _};
 use serde::{Deserialize, Serialize};
-use xmpp_core::modules::store::{Change, Data, Record, Row, RowId};
+use xmpp_rules::rows::{Change, Data, Record, Row, RowId};
 
 use self::search::Shard;
 use super::excerpts::damaged;

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::Connection;
-use xmpp_core::modules::store::{Change, Collection, Content, Record, RowId};
+use xmpp_rules::rows::{Change, Collection, Content, Record, RowId};
 
 use super::places::{self, Place};
 use super::reading::{COLUMNS, Hidden, position, row};

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use rusqlite::{Connection, OptionalExtension as _, params};
-use xmpp_core::modules::store::{Change, Record, Row};
+use xmpp_rules::rows::{Change, Record, Row};
 
 use super::checking::missing_row;
 use super::places::{self, Place, count};

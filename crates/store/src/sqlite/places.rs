@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::{CachedStatement, Connection, OptionalExtension as _, ffi, params_from_iter};
-use xmpp_core::modules::store::{Change, Record, RowId};
+use xmpp_rules::rows::{Change, Record, RowId};
 
 use super::{is_archive, is_latest, key, signed, tag_key};
 use crate::index::{BLOCK_ROWS, Range, RowPosition};

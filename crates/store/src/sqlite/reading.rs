@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use rusqlite::{Connection, ErrorCode, OptionalExtension as _, params};
-use xmpp_core::modules::store::{Answer, Collection, Data, Failure, Query, Row, RowId};
+use xmpp_rules::rows::{Answer, Collection, Data, Failure, Query, Row, RowId};
 
 use super::checking::missing_row;
 use super::indexing::walk;

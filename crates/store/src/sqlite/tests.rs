@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use tempfile::{TempDir, tempdir};
-use xmpp_core::modules::store::{Change, Failure};
+use xmpp_rules::rows::{Change, Failure};
 
 use super::*;
 use crate::suite::{self, append, collection, count, purge, put};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use rusqlite::{CachedStatement, Connection, TransactionBehavior, params};
-use xmpp_core::modules::store::{Change, Collection, Content, Record, Row};
+use xmpp_rules::rows::{Change, Collection, Content, Record, Row};
 
 use super::places::{self, Place, PlaceWriter};
 use super::purging::{pack, purge_collections, purge_times, shrink};

@@ -1,7 +1,7 @@
 //! Archives that are large enough to be indexed.
 
 use fastrand::Rng;
-use xmpp_core::modules::store::{Change, Content, Data, Model, Query, Row, RowId};
+use xmpp_rules::rows::{Change, Content, Data, Model, Query, Row, RowId};
 
 use super::{PEERS, append, batch, collection, index, purge, put};
 use crate::Database;

@@ -1,6 +1,6 @@
 //! Rows that were written before and after the clock was set back.
 
-use xmpp_core::modules::store::{Change, Content, Query, RowId, id_time};
+use xmpp_rules::rows::{Change, Content, Query, RowId, id_time};
 
 use super::{append, collection, put};
 use crate::Database;

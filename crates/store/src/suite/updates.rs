@@ -1,6 +1,6 @@
 //! Rows that are replaced, or erased and added again with the same id.
 
-use xmpp_core::modules::store::{Change, Collection, Content, Data, Query, Row, RowId};
+use xmpp_rules::rows::{Change, Collection, Content, Data, Query, Row, RowId};
 
 use super::{append, collection, index, put, replace};
 use crate::Database;

@@ -3,7 +3,7 @@
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::muc;
 use xmpp_core::modules::transfer::{Part, RoomData};
-use xmpp_core::router::{Level, Leveled, Router};
+use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::{AffiliationName, RoomSettings, Secret, transfer as api};
 use xmpp_node_api::wire_text::import as reasons;
 

@@ -22,7 +22,7 @@ use crate::jid::{BareJid, Jid};
 use crate::module::{Fact, Outcome};
 use crate::modules::incarnation;
 use crate::ns;
-use crate::router::{Deletion, Effects, Level, Leveled, Party, Router};
+use crate::router::{Deletion, Effects, Level, Party, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::Child;
 use crate::xml::{Xml, element};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use xmpp_rules::pubsub::{PREFIX, address};
+use xmpp_rules::pubsub::address;
 
 use super::access::domain_of;
 use super::{NodeId, THIS, state};

@@ -191,7 +191,7 @@ fn push(cx: &mut Effects<'_>, record: Record) {
             it.time = it.time.max(row.id.time.min(now));
         }
         it.bytes += record.size();
-        it.checksum = checksum_numbers([it.checksum, record.checksum()]);
+        it.checksum = checksum_numbers([it.checksum, checksum_of(&record)]);
         it.records.push_back(record);
     });
 }
@@ -302,4 +302,17 @@ pub(in crate::modules) fn reply(
     if let Some(reply) = reply {
         cx.send(lookup.session, reply);
     }
+}
+
+/// The record's checksum. Of the text only the length is included, because its position in the
+/// log determines it.
+fn checksum_of(record: &Record) -> u64 {
+    checksum_numbers(match &record.change {
+        Change::Put(collection, row) | Change::Replace(collection, row) => {
+            [record.size(), collection.number, row.id.time, row.id.tag]
+        }
+        Change::Erase(collection, id, last) => [*last, collection.number, id.time, id.tag],
+        Change::EraseAll(collection) => [1, collection.number, 0, 0],
+        Change::Expire(content, time) => [2, *content as u64, *time, 0],
+    })
 }

@@ -12,19 +12,14 @@
 //! Bounds: [`LAST_ERA`] steps, after which ids keep the highest time until the clock has reached
 //! it. Times end in the year 2109.
 
-use std::ops::RangeInclusive;
+use xmpp_rules::rows::{ERA, LAST_ERA, era_of, id_time, time_of_day};
 
-use super::{Query, THIS, is_on, journal};
+use super::{THIS, is_on, journal};
 use crate::modules::clock;
 use crate::router::{Added, Effects, Level, Router};
 
 /// For each era that has ended, a [running time](clock::running_time) after its last row.
 pub(super) type Ends = Added<{ Level::ERAS.0 }, Vec<u64>>;
-
-/// The time of day in the time of an id, in milliseconds since 1970.
-pub const fn time_of_day(id_time: u64) -> u64 {
-    id_time % ERA
-}
 
 /// As [`time_of_day`], for decisions that members of earlier releases must share.
 pub(in crate::modules) fn time_of_day_at(level: Level, id_time: u64) -> u64 {
@@ -32,16 +27,6 @@ pub(in crate::modules) fn time_of_day_at(level: Level, id_time: u64) -> u64 {
         true => time_of_day(id_time),
         false => id_time,
     }
-}
-
-/// The time of an id for this time of day in an era.
-pub fn id_time(era: u64, time: u64) -> u64 {
-    era * ERA + time.min(ERA - 1)
-}
-
-/// The era in the time of an id.
-pub(in crate::modules) const fn era_of(id_time: u64) -> u64 {
-    id_time / ERA
 }
 
 /// The era of the last row.
@@ -139,43 +124,6 @@ fn running_bound(cx: &Effects<'_>) -> u64 {
     clock::running_time(cx).saturating_add(3 * clock::READING_INTERVAL)
 }
 
-impl Query {
-    /// Lets [`Self::times`] select times of day, in all eras up to this one.
-    #[must_use]
-    pub fn in_eras(mut self, last: u64) -> Self {
-        if last > 0 && self.times != (0..=u64::MAX) {
-            let start = EACH_ERA + id_time(0, *self.times.start());
-            self.times = start..=id_time(last, *self.times.end());
-        }
-        self
-    }
-
-    /// The ranges of the times of the selected ids, in the direction of the query. There is at
-    /// least one.
-    pub fn spans(&self) -> impl Iterator<Item = RangeInclusive<u64>> + use<> {
-        let (start, end) = self.times.clone().into_inner();
-        let backwards = self.backwards;
-        let last = match era_of(start) == era_of(EACH_ERA) {
-            true => era_of(end).min(LAST_ERA),
-            false => 0,
-        };
-
-        (0..=last).map(move |turn| {
-            let era = if backwards { last - turn } else { turn };
-            match last {
-                0 => start..=end,
-                _ => id_time(era, time_of_day(start))..=id_time(era, time_of_day(end)),
-            }
-        })
-    }
-}
-
-const ERA: u64 = 1 << 42;
-/// The era after this one contains [`RowId::ANY_TIME`](super::RowId::ANY_TIME).
-const LAST_ERA: u64 = 62;
-/// Marks the start of [`Query::times`] after [`Query::in_eras`]. Members exchange queries in a
-/// released format, which has no place for another field.
-const EACH_ERA: u64 = 1 << 62;
 /// More milliseconds than the clocks of two leaders can differ.
 const MIN_STEP: u64 = 150_000;
 const DAY: u64 = 86_400_000;

@@ -1,8 +1,6 @@
 //! Quotas below level 5: each limit counts all stanzas of a queue, broadcasts may fill
 //! `state_bytes`, and modules share one budget.
 
-use xmpp_rules::size::BUDGET_SHARE;
-
 use crate::router::quota::{Budget, fits_halves};
 use crate::router::{Item, Level, Limits, Router, Session};
 

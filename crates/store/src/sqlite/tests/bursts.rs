@@ -1,7 +1,7 @@
 //! Blocks that are made while their rows are written.
 
 use fastrand::Rng;
-use xmpp_core::modules::store::Model;
+use xmpp_rules::rows::Model;
 
 use super::*;
 

@@ -1,7 +1,7 @@
 //! The runs of the index, and the upgrade that adds them.
 
 use fastrand::Rng;
-use xmpp_core::modules::store::Model;
+use xmpp_rules::rows::Model;
 
 use super::*;
 use crate::sqlite::places::{RUN_BITS, RUNS};

@@ -1,14 +1,15 @@
 //! What the journal says to a store.
 
 use std::fmt;
+use std::hash::Hasher as _;
 use std::str::FromStr;
 
 use bytes::Bytes;
 use serde::de::Visitor;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::router::{checksum, checksum_numbers};
-use crate::tag::parsed;
+use siphasher::sip::SipHasher24;
+use xmpp_protocol::tag::parsed;
 
 /// The bytes that a record counts for, besides the texts of its row.
 const OVERHEAD: u64 = 128;
@@ -35,7 +36,7 @@ pub enum Change {
     Expire(Content, u64),
     /// Replaces the message with the id of this tombstone, if it exists. The row keeps its number,
     /// and so its place. It needs
-    /// [`TOMBSTONES_IN_PLACE`](crate::router::Level::TOMBSTONES_IN_PLACE).
+    /// [`TOMBSTONES_IN_PLACE`](crate::Level::TOMBSTONES_IN_PLACE).
     Replace(Collection, Row),
 }
 
@@ -51,7 +52,7 @@ pub enum Content {
     Items,
     /// Parts of uploaded files.
     Files,
-    /// The events of an application. It needs [`EVENTS`](crate::router::Level::EVENTS).
+    /// The events of an application. It needs [`EVENTS`](crate::Level::EVENTS).
     Events,
 }
 
@@ -104,19 +105,6 @@ impl Record {
             Change::Erase(..) | Change::EraseAll(_) | Change::Expire(..) => OVERHEAD,
         }
     }
-
-    /// The record's checksum. Of the text only the length is included, because its position in the
-    /// log determines it.
-    pub(super) fn checksum(&self) -> u64 {
-        checksum_numbers(match &self.change {
-            Change::Put(collection, row) | Change::Replace(collection, row) => {
-                [self.size(), collection.number, row.id.time, row.id.tag]
-            }
-            Change::Erase(collection, id, last) => [*last, collection.number, id.time, id.tag],
-            Change::EraseAll(collection) => [1, collection.number, 0, 0],
-            Change::Expire(content, time) => [2, *content as u64, *time, 0],
-        })
-    }
 }
 
 impl Change {
@@ -159,9 +147,12 @@ impl RowId {
 
     /// Stands for the row that another server has given this id.
     pub fn foreign(id: &str) -> Self {
+        let mut hasher = SipHasher24::new();
+        hasher.write(&(id.len() as u64).to_le_bytes());
+        hasher.write(id.as_bytes());
         Self {
             time: Self::ANY_TIME,
-            tag: checksum(id),
+            tag: hasher.finish(),
         }
     }
 

@@ -5,8 +5,8 @@ use std::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 
 use super::{Collection, Row, RowId};
-use crate::error::StanzaCondition;
-use crate::tag::text_at;
+use xmpp_protocol::error::StanzaCondition;
+use xmpp_protocol::tag::text_at;
 
 /// The most rows of a page.
 pub const MAX_PAGE_ROWS: u32 = 250;
