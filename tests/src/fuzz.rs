@@ -246,7 +246,7 @@ pub fn admin(data: &[u8]) {
         return;
     };
     let name = Request::NAMES[usize::from(*at) % Request::NAMES.len()];
-    if let Ok(request) = xmpp_node::admin::parse(name, body) {
+    if let Ok(request) = Request::parse(name, body) {
         let _ = request.validation_error();
         assert_eq!(request.name(), name);
     }

@@ -44,7 +44,6 @@ use xmpp_base::security::tls::Tls;
 use xmpp_node_api::admin::{AdminError, Request, Response};
 
 pub(crate) use self::routes::fulfil;
-pub use self::routes::parse;
 pub use crate::node::WriteBackup;
 
 /// Fulfils requests.

@@ -31,6 +31,7 @@ mod groups;
 mod holdings;
 mod invitation;
 mod jitsi;
+mod json;
 pub mod merge;
 mod message_details;
 mod names;

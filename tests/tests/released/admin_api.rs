@@ -8,7 +8,6 @@ mod schemas;
 
 use anyhow::{Context as _, Result, ensure};
 use serde_json::json;
-use xmpp_node::admin::parse;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, compatibility};
 
 use self::schemas::{Api, Growth, LATER};
@@ -41,7 +40,7 @@ const FIXED: [&str; 18] = [
 /// A request of this name.
 fn request(api: &Api, name: &str) -> Result<Request> {
     let fields = api.samples(&api.requests[name], Growth::None).remove(0);
-    Ok(parse(name, fields.to_string().as_bytes())?)
+    Ok(Request::parse(name, fields.to_string().as_bytes())?)
 }
 
 #[test]
@@ -110,7 +109,7 @@ fn the_node_rejects_an_unknown_field_in_every_part_of_a_request() -> Result<()> 
         );
 
         for fields in api.samples(schema, Growth::Fields) {
-            let error = parse(name, fields.to_string().as_bytes()).err();
+            let error = Request::parse(name, fields.to_string().as_bytes()).err();
             let message = error.context(name.clone())?.message;
             let expected = format!("{LATER}: unknown field");
             ensure!(message.contains(&expected), "{name}: {message}");

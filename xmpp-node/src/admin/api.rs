@@ -32,7 +32,7 @@ use self::admission::{Admitted, Limits};
 use self::wire::{read_body, respond};
 use super::http::Caller;
 use super::requests::{PAYER, carry_out};
-use super::routes::{audited, late, parse, with_key};
+use super::routes::{audited, late, with_key};
 use crate::connection::StreamGate;
 use crate::node::Node;
 use crate::ports::api::{Client, Handler};
@@ -120,7 +120,7 @@ impl Api {
         let check = |_: &Router, it: &Application| confinement::check_scope(it, name);
         self.authorize(&admitted, name, check).await?;
 
-        let request = with_key(parse(name, &body)?, &head.headers);
+        let request = with_key(Request::parse(name, &body)?, &head.headers);
         self.call(admitted, request).await
     }
 

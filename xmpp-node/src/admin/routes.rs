@@ -10,7 +10,6 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response as HttpResponse};
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
-use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -258,66 +257,7 @@ async fn read(name: &str, body: Body) -> Result<Request, AdminError> {
                 "the body cannot be read, or is larger than {max} bytes"
             ))
         })?;
-    parse(name, &body)
-}
-
-/// The request of a known name with this body.
-///
-/// # Errors
-/// [`ErrorCode::Invalid`], with the name of the wrong field.
-pub fn parse(name: &str, body: &[u8]) -> Result<Request, AdminError> {
-    let invalid = |message: String| AdminError::invalid(message);
-    let fields = match body.trim_ascii() {
-        b"" => b"{}",
-        text => text,
-    };
-    let not_json = |error: String| invalid(format!("the body is not JSON: {error}"));
-    let fields = str::from_utf8(fields).map_err(|error| not_json(error.to_string()))?;
-    let _: IgnoredAny =
-        serde_json::from_str(fields).map_err(|error| not_json(error.to_string()))?;
-    if !fields.starts_with('{') {
-        return Err(invalid(format!(
-            "the body must be an object with the fields of {name}"
-        )));
-    }
-    // Parsed directly: a map in between would silently take the last of two equal keys.
-    let tagged = format!("{{\"{name}\":{fields}}}");
-    serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_str(&tagged)).map_err(
-        |error| {
-            let path = error.path().to_string();
-            let field = path.strip_prefix(name).unwrap_or(&path);
-            invalid(field_error_text(
-                field.trim_start_matches('.'),
-                &error.inner().to_string(),
-            ))
-        },
-    )
-}
-
-/// The text for a wrong field, which begins with its name. `path` leads to the field, or to the
-/// object that should have it.
-fn field_error_text(path: &str, error: &str) -> String {
-    let error = error.split(" at line ").next().unwrap_or(error);
-    let in_object = |field: &str, what: &str| match path {
-        "" => format!("{field}: {what}"),
-        path if path.rsplit('.').next() == Some(field) => format!("{path}: {what}"),
-        path => format!("{path}.{field}: {what}"),
-    };
-    let named = |rest: &'_ str| rest.split('`').next().unwrap_or_default().to_owned();
-    if let Some(rest) = error.strip_prefix("missing field `") {
-        return in_object(&named(rest), "is missing");
-    }
-    if let Some(rest) = error.strip_prefix("duplicate field `") {
-        return in_object(&named(rest), "is listed twice");
-    }
-    if let Some(rest) = error.strip_prefix("unknown field `") {
-        let expected = rest.split_once("`, ").map_or("", |(_, expected)| expected);
-        return in_object(&named(rest), &format!("unknown field, {expected}"));
-    }
-    match path {
-        "" => error.to_owned(),
-        path => format!("{path}: {error}"),
-    }
+    Request::parse(name, &body)
 }
 
 /// Gives a message or an item without a `key` that of the header `Idempotency-Key`.
@@ -341,8 +281,11 @@ pub(super) fn with_key(mut request: Request, headers: &HeaderMap) -> Request {
 pub(super) fn answer(outcome: Result<Response, AdminError>) -> HttpResponse {
     // Answers may hold secrets.
     let no_store = [(header::CACHE_CONTROL, "no-store")];
-    match outcome {
-        Ok(response) => (no_store, Json(response)).into_response(),
+    match outcome.and_then(|it| it.to_json()) {
+        Ok(body) => {
+            let json = [(header::CONTENT_TYPE, "application/json")];
+            (no_store, json, Box::<str>::from(body)).into_response()
+        }
         Err(error) => {
             let status = StatusCode::from_u16(error.code.http_status());
             let status = status.unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
@@ -371,22 +314,5 @@ mod tests {
         }
         let visitor = Caller::Web(String::new(), Role::Admin);
         assert!(!may_change(&visitor, &request));
-    }
-
-    #[test]
-    fn a_fault_names_the_whole_way_to_its_field_first() {
-        for (path, error, fault) in [
-            ("", "missing field `on`", "on: is missing"),
-            ("on", "duplicate field `on`", "on: is listed twice"),
-            ("member", "missing field `ber`", "member.ber: is missing"),
-            ("member.id", "missing field `id`", "member.id: is missing"),
-            (
-                "ids[1]",
-                "invalid type: integer `1` at line 1 column 9",
-                "ids[1]: invalid type: integer `1`",
-            ),
-        ] {
-            assert_eq!(field_error_text(path, error), fault);
-        }
     }
 }

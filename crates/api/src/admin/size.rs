@@ -54,7 +54,7 @@ impl Request {
     pub fn body(&self) -> Result<Vec<u8>, AdminError> {
         let name = self.name();
         let invalid = |message: String| AdminError::new(ErrorCode::Invalid, message);
-        let mut tagged = serde_json::to_value(self).map_err(|it| invalid(it.to_string()))?;
+        let mut tagged = self.to_tagged().map_err(|it| invalid(it.to_string()))?;
         let fields = tagged[name].take();
 
         let body = fields.to_string().into_bytes();

@@ -3,7 +3,6 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::admin::parse;
 
 /// Values that together have every field and every variant of a schema. Each text is a unique
 /// marker, which goes to `markers` too.
@@ -118,14 +117,15 @@ fn secrets_in_urls_and_in_misplaced_keys_are_left_out() {
         json!({"name": "a.test", "certificate": {"chain": "-----BEGIN PRIVATE KEY-----\ns3cr3t", "key": ""}}),
     ] {
         let body = json!({ "domain": domain }).to_string();
-        let log = logged(&parse("put_domain", body.as_bytes()).expect("a request"));
+        let log = logged(&Request::parse("put_domain", body.as_bytes()).expect("a request"));
         assert!(!log.contains("s3cr3t") && log.contains("a.test"), "{log}");
     }
 }
 
 #[test]
 fn values_are_pairs_that_a_text_cannot_forge() {
-    let of = |name, body: Value| values(&parse(name, body.to_string().as_bytes()).expect(name));
+    let of =
+        |name, body: Value| values(&Request::parse(name, body.to_string().as_bytes()).expect(name));
     let chat = of("set_chat", json!({"archive_days": 1})).concat();
     assert!(
         chat.contains("archive_days=1 ") && chat.contains("upload=null"),
@@ -205,7 +205,7 @@ fn object_and_change_are_told_without_secrets() {
             (None, None),
         ),
     ] {
-        let request = parse(name, body.as_bytes()).expect("a request");
+        let request = Request::parse(name, body.as_bytes()).expect("a request");
         assert_eq!(
             (object(&request).as_deref(), change(&request).as_deref()),
             told,

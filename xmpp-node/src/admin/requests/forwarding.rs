@@ -72,7 +72,7 @@ async fn forward(
         return None;
     }
     let link = peers.link(leader)?;
-    let body = Bytes::from(serde_json::to_vec(request).ok()?);
+    let body = Bytes::from(request.to_tagged().ok()?.to_string());
     let removes_leader = matches!(request, Request::RemoveMember { member } if member_id(consensus, member).is_ok_and(|it| it == leader));
     let answer = match link.request(ADMIN, vec![body], FORWARD_TIMEOUT).await {
         Ok(answer) => answer,
@@ -102,13 +102,13 @@ async fn sees_removed(consensus: &Consensus, id: u64) -> bool {
 }
 
 async fn fulfil_for_peer(node: &Node, body: &[u8]) -> Bytes {
-    let request = match serde_json::from_slice::<Request>(body) {
-        Ok(request) if body.len() <= MAX_BYTES && request.runs() == Runs::OnLeader => request,
+    let request = match str::from_utf8(body).map(Request::from_tagged) {
+        Ok(Ok(request)) if body.len() <= MAX_BYTES && request.runs() == Runs::OnLeader => request,
         // The other node cannot read an empty answer, and reports a failure.
         _ => return Bytes::new(),
     };
     let result = fulfil(node, request).await;
-    serde_json::to_vec(&result)
+    serde_json::to_vec(&result.and_then(|it| it.to_json()))
         .map(Bytes::from)
         .unwrap_or_default()
 }

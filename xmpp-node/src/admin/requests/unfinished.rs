@@ -10,7 +10,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::future::join_all;
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::ser::Error as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::value::RawValue;
 use tokio_util::sync::CancellationToken;
 use xmpp_base::runtime::ticks;
 use xmpp_core::modules::applications::{self, Application};
@@ -39,7 +42,16 @@ static NEXT_NUMBER: AtomicU64 = AtomicU64::new(0);
 struct Record {
     origin: Origin,
     application: Option<String>,
+    #[serde(serialize_with = "write_request", deserialize_with = "read_request")]
     request: Request,
+}
+
+fn write_request<S: Serializer>(request: &Request, to: S) -> Result<S::Ok, S::Error> {
+    request.to_tagged().map_err(S::Error::custom)?.serialize(to)
+}
+
+fn read_request<'de, D: Deserializer<'de>>(from: D) -> Result<Request, D::Error> {
+    Request::from_tagged(<&RawValue>::deserialize(from)?.get()).map_err(D::Error::custom)
 }
 
 /// Runs a request, under a record if it can take several steps.
