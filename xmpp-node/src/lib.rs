@@ -2,7 +2,7 @@
 //! `xmpp-base`. Decisions about XMPP and about the replicated state are in `xmpp-core`.
 //!
 //! Each folder is a layer that uses only the layers below it. ARCHITECTURE.md describes them, and
-//! `tests/layers.rs` checks their order.
+//! `scripts/check/layers.toml` has their order.
 
 #![cfg_attr(not(test), deny(clippy::disallowed_methods, clippy::disallowed_types))]
 
@@ -12,7 +12,6 @@ pub mod auth;
 pub mod connection;
 pub mod federation;
 pub mod node;
-mod outgoing;
 pub mod ports;
 mod server;
 #[cfg(feature = "simulation")]

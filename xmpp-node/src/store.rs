@@ -45,7 +45,6 @@ mod rebuilding;
 mod remote;
 mod retracting;
 mod returning;
-pub mod s3;
 mod space;
 mod trimming;
 mod writer;

@@ -20,6 +20,7 @@ pub(super) mod cluster_file;
 pub(super) mod interfaces;
 pub(super) mod node_file;
 pub(super) mod process;
+pub(super) mod program;
 pub(super) mod systemd;
 
 use std::fs;

@@ -5,7 +5,6 @@
 use xmpp_admin::connection::{AdminClient, ClientError, Endpoint};
 use xmpp_admin::progress::with_wait_notice;
 use xmpp_base::security::tls::authorities;
-use xmpp_node::node::settings::Settings;
 use xmpp_node_api::admin::{ErrorCode, Request};
 use xmpp_node_api::status::NodeRole;
 
@@ -14,7 +13,7 @@ use crate::home::bridge_file::BridgeFile;
 use crate::home::cluster_file::ClusterFile;
 use crate::home::node_file::NodeFile;
 use crate::home::systemd::Unit;
-use crate::home::{Home, node_file, process};
+use crate::home::{Home, node_file, process, program};
 
 /// A client of the node in this directory.
 pub(crate) fn client(home: &Home) -> AdminClient {
@@ -89,13 +88,13 @@ pub(crate) fn check(home: &Home) -> Result<(), Failure> {
     complete(home)?;
     // If this fails, the check below or the node says what matters.
     let _ = authorities::renew_before_start(&home.path(node_file::NAME));
-    let settings = Settings::load(&home.path(node_file::NAME));
-    settings.map(drop).map_err(|error| {
-        Failure::refused(
-            error.to_string(),
+    match program::validation_errors(&home.path(node_file::NAME))? {
+        None => Ok(()),
+        Some(errors) => Err(Failure::refused(
+            errors,
             "correct the problem, then run `xmpp enable`",
-        )
-    })
+        )),
+    }
 }
 
 /// Checks that the configuration is complete, in the order of the commands that set it.

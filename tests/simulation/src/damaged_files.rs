@@ -194,7 +194,7 @@ fn await_service(world: &mut World) {
 
 /// Whether `xmpp rescue` would report success.
 fn is_readable(host: &Host) -> bool {
-    Rescued::read(&host.dir).is_ok_and(|it| it.incomplete.is_none())
+    Rescued::read(&host.dir).is_ok_and(|it| it.summary.incomplete.is_none())
 }
 
 const FOLDERS: [&str; 2] = ["snapshots", "log"];

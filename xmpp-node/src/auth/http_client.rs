@@ -10,8 +10,7 @@ use reqwest::{Client, Response};
 use rustls::pki_types::CertificateDer;
 use tokio::sync::OnceCell;
 use xmpp_base::system;
-
-use crate::outgoing::{self, Route, Trust};
+use xmpp_outgoing::{Route, Trust};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_BYTES: usize = 256 << 10;
@@ -72,7 +71,7 @@ impl HttpClient {
             max => Policy::limited(max),
         };
 
-        let builder = outgoing::builder(self.route(), trust).map_err(|it| it.to_string())?;
+        let builder = xmpp_outgoing::builder(self.route(), trust).map_err(|it| it.to_string())?;
         let builder = builder.timeout(TIMEOUT).https_only(self.has_tls);
         builder.redirect(redirections).build().map_err(causes)
     }

@@ -26,7 +26,7 @@ use xmpp_node::node::copies::{self, Origin};
 use xmpp_node::node::settings::Settings;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::{TooOld, VERSION};
-use xmpp_replication::consensus::is_damage;
+use xmpp_replication::consensus::{is_damage, rescue};
 use xmpp_replication::poison::supervision;
 
 #[global_allocator]
@@ -104,6 +104,12 @@ fn main() -> ExitCode {
     }
 
     xmpp_base::security::identity::write_for_owner_alone();
+    if let [_, request, dir] = &*Vec::from_iter(std::env::args_os())
+        && let Some(answered) = rescue::answer(request, dir.as_ref(), std::io::stdout().lock())
+    {
+        return answered.map_or_else(|error| fail(&error), |()| ExitCode::SUCCESS);
+    }
+
     xmpp_base::security::tls::install_provider();
     let arguments = Arguments::parse();
 

@@ -7,7 +7,6 @@
 
 mod size_keys;
 
-use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -15,11 +14,12 @@ use std::sync::Arc;
 use data_encoding::HEXLOWER_PERMISSIVE;
 use secrecy::SecretBox;
 use xmpp_admin_pages::{Certificate, CertificateFiles};
-use xmpp_base::runtime::config_file;
+use xmpp_base::runtime::config_file::{self, SettingsError};
+use xmpp_base::security::identity::PASSWORDS;
 use xmpp_base::security::tls::{ComponentFiles, PeerFiles, PeerIdentity, Tls, TlsFiles, Trust};
 use xmpp_files::bounded;
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::config::{self, Clients, Config, Limits, Network, Timing, ValidationError};
+use xmpp_node_api::config::{self, Clients, Limits, Network, Timing, ValidationError};
 
 pub use self::size_keys::SizeKeys;
 use crate::auth::extdisco::Relays;
@@ -304,49 +304,6 @@ impl Settings {
     }
 }
 
-/// Reads only the configuration file, without checking its values.
-///
-/// # Errors
-/// [`SettingsError`] with the first fault.
-pub fn read(path: &Path) -> Result<Config, SettingsError> {
-    config_file::read_text(path)
-        .and_then(|text| config_file::parse(&text))
-        .map_err(|fault| SettingsError {
-            file: path.to_owned(),
-            faults: vec![fault],
-        })
-}
-
-/// The configuration file has faults.
-#[derive(Debug)]
-pub struct SettingsError {
-    /// The configuration file.
-    pub file: PathBuf,
-    /// Everything wrong with it, at least one.
-    pub faults: Vec<ValidationError>,
-}
-
-impl SettingsError {
-    /// Whether every fault passes by itself, or as soon as the host's clock is right.
-    pub fn is_transient(&self) -> bool {
-        self.faults.iter().all(|fault| fault.is_transient)
-    }
-}
-
-impl fmt::Display for SettingsError {
-    /// One line a fault: file, key, reason.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut separator = "";
-        for fault in &self.faults {
-            write!(f, "{separator}{}: {fault}", self.file.display())?;
-            separator = "\n";
-        }
-        Ok(())
-    }
-}
-
-impl std::error::Error for SettingsError {}
-
 fn validate_dir(dir: &Path) -> Option<ValidationError> {
     let exists = dir.exists();
     let parent = dir.parent().filter(|parent| !parent.as_os_str().is_empty());
@@ -418,10 +375,6 @@ fn sealing_key(path: &Path) -> Result<SealingKey, ValidationError> {
         .map_err(|_| wrong())?;
     Ok(SealingKey::new(key))
 }
-
-/// File in a node's directory with the people who may log in to its pages, unless `web.passwords`
-/// names another one.
-pub const PASSWORDS: &str = "web-passwords";
 
 /// `sun_path` is 108 bytes on Linux, 104 elsewhere, with a final zero.
 const MAX_SOCKET_PATH_BYTES: usize = 100;

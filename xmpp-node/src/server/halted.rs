@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{error, warn};
+use xmpp_base::halt::{Fault, Halt, Verdict};
 use xmpp_base::security::identity::Identity;
 use xmpp_base::security::tls;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
@@ -22,7 +23,6 @@ use xmpp_observability::metrics::Metrics;
 use xmpp_replication::consensus::recovery::stored_members;
 use xmpp_replication::peer::{Hello, Peers, Service, StreamEnds};
 use xmpp_replication::poison::exchange::{REQUEST_KIND, Report, verdict};
-use xmpp_replication::poison::{Fault, Halt, Verdict};
 
 use crate::admin::health::Health;
 use crate::admin::{self, Control, WriteBackup};

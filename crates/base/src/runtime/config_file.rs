@@ -1,13 +1,57 @@
 //! Reads the configuration file as TOML, and names the line and the key of a fault.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::fmt;
+use std::path::{Path, PathBuf};
 
 use xmpp_files::bounded;
 use xmpp_node_api::admin::Reloaded;
 use xmpp_node_api::config::{Config, File, ValidationError};
 
 const NEWER: &str = "; if the file is from a newer release, run that release";
+
+/// Reads only the configuration file, without checking its values.
+///
+/// # Errors
+/// [`SettingsError`] with the first fault.
+pub fn read(path: &Path) -> Result<Config, SettingsError> {
+    read_text(path)
+        .and_then(|text| parse(&text))
+        .map_err(|fault| SettingsError {
+            file: path.to_owned(),
+            faults: vec![fault],
+        })
+}
+
+/// The configuration file has faults.
+#[derive(Debug)]
+pub struct SettingsError {
+    /// The configuration file.
+    pub file: PathBuf,
+    /// Everything wrong with it, at least one.
+    pub faults: Vec<ValidationError>,
+}
+
+impl SettingsError {
+    /// Whether every fault passes by itself, or as soon as the host's clock is right.
+    pub fn is_transient(&self) -> bool {
+        self.faults.iter().all(|fault| fault.is_transient)
+    }
+}
+
+impl fmt::Display for SettingsError {
+    /// One line a fault: file, key, reason.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut separator = "";
+        for fault in &self.faults {
+            write!(f, "{separator}{}: {fault}", self.file.display())?;
+            separator = "\n";
+        }
+        Ok(())
+    }
+}
+
+impl std::error::Error for SettingsError {}
 
 /// Reads and decodes the file.
 pub fn read_text(path: &Path) -> Result<String, ValidationError> {

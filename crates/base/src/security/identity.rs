@@ -253,6 +253,9 @@ pub const DIVERGENCE: &str = "divergence.json";
 pub const HALTED: &str = "halted.json";
 /// File with the steps of the log that are skipped; see `xmpp_replication::poison`.
 pub const SKIPPED: &str = "skipped.json";
+/// File in a node's directory with the people who may log in to its pages, unless `web.passwords`
+/// names another one.
+pub const PASSWORDS: &str = "web-passwords";
 
 /// Directory of the embedded store, or a link to it; see `xmpp_node::store`.
 pub const STORE: &str = "store";

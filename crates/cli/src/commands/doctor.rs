@@ -23,8 +23,8 @@ use xmpp_node_api::dns_name;
 use crate::prompt::interpretations;
 use crate::target::Target;
 use crate::{Answer, Failure, Output};
+use xmpp_base::runtime::config_file;
 use xmpp_base::security::tls::{PeerFiles, PeerIdentity, TlsClient, Trust};
-use xmpp_node::node::settings;
 
 /// Finds faults and tells how to fix them. Exits with 1 if there is a fault or a warning, and with
 /// 3 if nothing could be reached.
@@ -164,7 +164,7 @@ impl Configured {
     }
 
     fn read(path: &Path) -> Self {
-        match settings::read(path) {
+        match config_file::read(path) {
             Ok(config) => {
                 let base = path.parent().unwrap_or_else(|| Path::new("")).to_owned();
                 let faults = config.validation_errors();

@@ -12,12 +12,12 @@ use xmpp_admin::connection::AdminClient;
 use xmpp_admin::progress::say;
 use xmpp_admin_pages::{Role, passwords};
 use xmpp_base::runtime::cgroup;
+use xmpp_base::security::identity::PASSWORDS;
 use xmpp_base::security::tls::authorities::{Authorities, DOMAIN_CA, NodeKey};
 use xmpp_base::security::tls::{self, ComponentFiles};
 use xmpp_doctor::records::https_host;
 use xmpp_net::issue::Facts;
 use xmpp_net::secret::new_secret;
-use xmpp_node::node::settings::PASSWORDS;
 use xmpp_node_api::admin::{
     AcmeStatus, Certificate, Chat, Domain, Invitation, Invite, Request, Secret, Upload, WebRole,
 };

@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::json;
-use xmpp_replication::consensus::rescue::Rescued;
+use xmpp_base::rescued::{self, Cause, Summary, Unreadable};
 
+use crate::home::program::{self, Lines};
 use crate::home::{Home, local};
 use crate::{Answer, Failure, Output, terminal};
 
@@ -21,24 +22,21 @@ pub(super) struct RescueCommand {
 impl RescueCommand {
     pub(super) fn execute(self, home: &Home, output: Output) -> Result<Answer, Failure> {
         let dir = home.state()?;
-        let rescued = Rescued::read(&dir).map_err(|error| {
-            let fix = match error.kind() {
-                ErrorKind::NotFound | ErrorKind::NotADirectory => {
-                    "specify the node's directory with --node"
-                }
-                ErrorKind::PermissionDenied => {
-                    "run the command as root, or as the user of the node"
-                }
-                _ => "keep a copy of the whole directory instead",
+        let (reply, lines) = program::ask::<Summary>(rescued::READ, &dir)?;
+        let rescued = reply.map_err(|Unreadable { cause, text }| {
+            let fix = match cause {
+                Cause::NoNode => "specify the node's directory with --node",
+                Cause::PermissionDenied => "run the command as root, or as the user of the node",
+                Cause::Other => "keep a copy of the whole directory instead",
             };
-            Failure::refused(format!("the stanzas cannot be read: {error}"), fix)
+            Failure::refused(format!("the stanzas cannot be read: {text}"), fix)
         })?;
         let path = self.file.as_path();
-        let stanzas = rescued.stanzas();
+        let stanzas = rescued.stanzas;
         let piped = path == Path::new("-");
         let written = match piped {
-            true => print(&rescued),
-            false => rescued.save(path),
+            true => print(lines),
+            false => rescued::save(path, |file| lines.write(file)),
         };
         written.map_err(|error| match error.kind() {
             ErrorKind::AlreadyExists => Failure::Usage(format!(
@@ -81,9 +79,9 @@ impl RescueCommand {
 }
 
 /// Standard output may be a terminal, and the stanzas have the texts of users.
-fn print(rescued: &Rescued) -> io::Result<()> {
-    let mut lines = Vec::new();
-    rescued.write(&mut lines)?;
-    let text = terminal::escaped(&String::from_utf8_lossy(&lines));
+fn print(lines: Lines) -> io::Result<()> {
+    let mut bytes = Vec::new();
+    lines.write(&mut bytes)?;
+    let text = terminal::escaped(&String::from_utf8_lossy(&bytes));
     io::stdout().lock().write_all(text.as_bytes())
 }

@@ -3,12 +3,12 @@
 use bytesize::ByteSize;
 use clap::Args;
 use serde_json::json;
-use xmpp_base::security::identity::STORE;
+use xmpp_base::rescued::{self, Unreadable};
+use xmpp_base::security::identity::{DIVERGENCE, STORE};
 use xmpp_node_api::shell::word;
-use xmpp_replication::consensus::rescue;
 
 use crate::home::node_file::NodeFile;
-use crate::home::{Home, bridge_file, cluster_file, process};
+use crate::home::{Home, bridge_file, cluster_file, process, program};
 use crate::{Answer, Failure, Output, lifecycle, prompt};
 
 /// Arguments of `xmpp reset`.
@@ -81,9 +81,14 @@ impl ResetCommand {
         }
         let cluster = home.cluster_id();
         lifecycle::stop(home).await?;
-        let rescued = rescue::keep_if_differing(&home.state()?).map_err(|error| {
+        let state = home.state()?;
+        let kept = match state.join(DIVERGENCE).exists() {
+            true => program::ask::<Option<String>>(rescued::KEEP, &state)?.0,
+            false => Ok(None),
+        };
+        let rescued = kept.map_err(|Unreadable { text, .. }| {
             Failure::refused(
-                format!("the state of {shown} has diverged from the other members, and its stanzas cannot be saved: {error}"),
+                format!("the state of {shown} has diverged from the other members, and its stanzas cannot be saved: {text}"),
                 "save the stanzas elsewhere with `xmpp rescue <file>`, then delete divergence.json in the node's directory",
             )
         })?;
@@ -94,7 +99,6 @@ impl ResetCommand {
         if let Some(name) = &name {
             NodeFile::empty(home, name)?.save()?;
         }
-        let rescued = rescued.map(|file| file.display().to_string());
         Answer::of(
             output,
             &json!({ "node": name, "was_of": cluster, "rescued": rescued }),

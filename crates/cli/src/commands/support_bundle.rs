@@ -3,7 +3,7 @@
 //!
 //! It works without a running node too: it collects the files on this machine, and lists what is
 //! missing. Bounds: [`REQUEST_TIMEOUT`] for each request, which all run at once, and
-//! [`MAX_GROUP_MEMBERS`] other nodes.
+//! [`MAX_MEMBERS`] other nodes.
 
 mod contents;
 
@@ -28,7 +28,6 @@ use xmpp_node_api::config::Config;
 use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
-use xmpp_rules::limits::MAX_GROUP_MEMBERS;
 
 use self::contents::{BridgeFacts, Bundle, MAX_PART, certificates, facts, log};
 use crate::home::systemd::Unit;
@@ -139,7 +138,7 @@ impl BundleCommand {
         let read = || -> Result<Config, String> {
             std::fs::File::open(&path).map_err(|error| error.to_string())?;
             // Only the place is told, since the parser's message may quote a value.
-            xmpp_node::node::settings::read(&path).map_err(|_| {
+            xmpp_base::runtime::config_file::read(&path).map_err(|_| {
                 "is not a valid node configuration: run `xmpp-node --check` for details".to_owned()
             })
         };
@@ -175,13 +174,8 @@ impl BundleCommand {
             .iter()
             .map(|peer| peer.address.with_port(ADMIN_PORT));
         let addresses: Vec<HostPort> = match self.members.is_empty() {
-            true => usual.take(MAX_GROUP_MEMBERS).collect(),
-            false => self
-                .members
-                .iter()
-                .take(MAX_GROUP_MEMBERS)
-                .cloned()
-                .collect(),
+            true => usual.take(MAX_MEMBERS).collect(),
+            false => self.members.iter().take(MAX_MEMBERS).cloned().collect(),
         };
         let asked = addresses.into_iter().map(|address| async move {
             let client = target
@@ -365,5 +359,5 @@ const MAX_JOURNAL_LINES: u32 = 40_000;
 /// The longest wait for one response.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The most other nodes that are asked; a cluster has no more voters.
-const MAX_GROUP_MEMBERS: usize = 16;
+const MAX_MEMBERS: usize = 16;
 const ADMIN_PORT: u16 = 8443;

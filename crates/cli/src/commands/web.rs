@@ -13,7 +13,7 @@ use xmpp_rules::Level;
 use crate::commands::user::new_password;
 use crate::target::Target;
 use crate::{Answer, Failure, Output};
-use xmpp_node::node::settings::PASSWORDS;
+use xmpp_base::security::identity::PASSWORDS;
 use xmpp_node_api::shell::word;
 
 #[derive(Debug, Subcommand)]

@@ -18,7 +18,7 @@ use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use tokio::time::sleep;
 use xmpp_base::runtime::log_file;
 
-use super::{Home, damaged, local, node_file};
+use super::{Home, damaged, local, node_file, program};
 use crate::Failure;
 
 /// The longest wait for a start, which may read a long log, and for a stop.
@@ -100,7 +100,7 @@ pub(crate) fn start(home: &Home) -> Result<Started, Failure> {
     let output = open_log(home, &log).map_err(|error| local(&log, &error))?;
     let at = |error| local(&log, &error);
     let from = output.metadata().map_err(at)?.len();
-    let program = program();
+    let program = program::path();
     let child = Command::new(&program)
         .arg("--config")
         .arg(home.path(node_file::NAME))
@@ -176,13 +176,4 @@ fn tail(log: &Path, from: u64) -> std::io::Result<String> {
     let mut bytes = Vec::new();
     file.take(MAX_QUOTED_BYTES).read_to_end(&mut bytes)?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
-}
-
-/// Finds `xmpp-node` beside this program, else on the search path.
-fn program() -> PathBuf {
-    let beside = std::env::current_exe().ok();
-    let beside = beside.map(|exe| exe.with_file_name("xmpp-node"));
-    beside
-        .filter(|path| path.is_file())
-        .unwrap_or_else(|| "xmpp-node".into())
 }

@@ -11,14 +11,16 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File};
+use std::ffi::OsStr;
+use std::fs;
 use std::io::{self, BufWriter, Write};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use serde::Serialize;
+use xmpp_base::halt::{self, Fault, Halt};
+use xmpp_base::rescued::{self, Reply, Summary};
 use xmpp_base::security::identity::{STORE, sync_parent};
 use xmpp_base::warn;
 use xmpp_core::modules::offline::Backlog;
@@ -33,7 +35,7 @@ use super::divergence::Record;
 use super::log::{self, LogError};
 use super::snapshot::SnapshotStore;
 use super::types::Payload;
-use crate::poison::{self, Fault, Guard, Halt};
+use crate::poison::Guard;
 
 /// The stanzas that wait in a directory: all accepted ones, and messages that the server has passed
 /// on, such as those of rooms.
@@ -41,15 +43,8 @@ use crate::poison::{self, Fault, Guard, Halt};
 pub struct Rescued {
     /// By their positions in the log and their texts, since a stanza may wait in several queues.
     stanzas: BTreeMap<(u64, u32, Bytes), Waiting>,
-    /// The index of the last entry that was read.
-    pub index: u64,
-    /// Why the entries after it could not be read.
-    pub incomplete: Option<String>,
-    /// The steps that failed and were left out, apart from those that the cluster has skipped.
-    pub skipped: Vec<Fault>,
-    /// The offline messages that are in a store outside of the directory, or in one that cannot be
-    /// read.
-    pub left_in_store: u64,
+    /// How much was read.
+    pub summary: Summary,
 }
 
 #[derive(Debug)]
@@ -69,19 +64,22 @@ struct Line<'a> {
 
 impl Rescued {
     /// Reads the directory of a node. If its log is damaged or does not continue the snapshot, the
-    /// result has what the snapshot has, and is [`Self::incomplete`].
+    /// result has what the snapshot has, and is [`Summary::incomplete`].
     ///
     /// # Errors
     /// The directory has no log, or its snapshot cannot be read.
     pub fn read(dir: &Path) -> io::Result<Self> {
-        let known = poison::skipped(dir)?;
+        let known = halt::skipped(dir)?;
         let mut skipped = Vec::from_iter(Halt::read(dir)?.map(|it| it.fault));
         loop {
             let dir = dir.to_owned();
             match Guard::isolate([&*known, &*skipped].concat(), move |guard| {
                 Self::replay(&dir, guard)
             })? {
-                Ok(rescued) => return Ok(Self { skipped, ..rescued }),
+                Ok(mut rescued) => {
+                    rescued.summary.skipped = skipped;
+                    return Ok(rescued);
+                }
                 Err(fault) if skipped.contains(&fault) => return Err(io::Error::other(fault)),
                 Err(fault) => skipped.push(fault),
             }
@@ -111,16 +109,14 @@ impl Rescued {
 
         let intact = Record::read(dir).map(|record| record.intact);
         let first = last.map_or(0, |last| last.index + 1);
-        let mut rescued = Self {
-            index: first.saturating_sub(1),
-            incomplete: entries.as_ref().err().map(ToString::to_string),
-            ..Self::default()
-        };
+        let mut rescued = Self::default();
+        rescued.summary.index = first.saturating_sub(1);
+        rescued.summary.incomplete = entries.as_ref().err().map(ToString::to_string);
 
         let entries = entries.unwrap_or_default().into_iter();
         for (entry, index) in entries.filter(|it| it.log_id.index >= first).zip(first..) {
             if entry.log_id.index != index {
-                rescued.incomplete = Some(format!("the Raft log is missing entry {index}"));
+                rescued.summary.incomplete = Some(format!("the Raft log is missing entry {index}"));
                 break;
             }
             if intact.is_some_and(|intact| index == first.max(intact + 1)) {
@@ -130,22 +126,18 @@ impl Rescued {
                 match guard.apply(&mut router, (index, &batch.0), &mut Vec::new(), &mut ()) {
                     Ok(Ok(())) => {}
                     Ok(Err(error)) => {
-                        rescued.incomplete = Some(format!("entry {index}: {error}"));
+                        rescued.summary.incomplete = Some(format!("entry {index}: {error}"));
                         break;
                     }
                     Err(fault) => return Ok(Err(fault)),
                 }
             }
-            rescued.index = index;
+            rescued.summary.index = index;
         }
 
         rescued.gather(&router, dir);
+        rescued.summary.stanzas = rescued.stanzas.len();
         Ok(Ok(rescued))
-    }
-
-    /// The number of stanzas.
-    pub fn stanzas(&self) -> usize {
-        self.stanzas.len()
     }
 
     /// Writes one line for each stanza, in the order in which they were accepted.
@@ -167,36 +159,18 @@ impl Rescued {
         out.flush()
     }
 
-    /// Writes the lines into a new file that only its owner can read, and syncs it.
-    ///
-    /// # Errors
-    /// The file exists, or cannot be written; no part of it is left then.
-    pub fn save(&self, path: &Path) -> io::Result<()> {
-        let mut options = File::options();
-        let file = options
-            .write(true)
-            .create_new(true)
-            .mode(0o600)
-            .open(path)?;
-        let written = self.write(&file).and_then(|()| file.sync_all());
-        if written.is_err() {
-            let _ = fs::remove_file(path);
-        }
-        written.and_then(|()| sync_parent(path))
-    }
-
     fn gather(&mut self, router: &Router, dir: &Path) {
         for (_, session) in router.sessions() {
             let items = session.queue.after(session.queue.confirmed());
             self.gather_items(router, session.name.as_str(), items);
         }
-        self.left_in_store = 0;
+        self.summary.left_in_store = 0;
         for (name, user) in router.users().filter(|(_, it)| it.offline_messages() > 0) {
             let address = crate::applied_state::address(name, router.domain());
             let query = user.offline_backlog().query();
             let stored = query.map(|it| stored_items(router, &dir.join(STORE), it));
             let stored = stored.unwrap_or_default();
-            self.left_in_store += user
+            self.summary.left_in_store += user
                 .offline_backlog()
                 .messages()
                 .saturating_sub(stored.len() as u64);
@@ -252,31 +226,52 @@ fn stored_items(router: &Router, store: &Path, mut query: Query) -> Vec<Item> {
 /// deletes by itself. Returns that file; none if no stanza waits.
 ///
 /// # Errors
-/// As [`Rescued::read`] and [`Rescued::save`].
+/// As [`Rescued::read`] and [`rescued::save`].
 pub fn keep(dir: &Path, node: u64) -> io::Result<Option<PathBuf>> {
     let rescued = Rescued::read(dir)?;
-    if let Some(why) = &rescued.incomplete {
+    if let Some(why) = &rescued.summary.incomplete {
         return Err(io::Error::other(why.clone()));
     }
     if rescued.stanzas.is_empty() {
         return Ok(None);
     }
-    let file = dir.join(format!("rescued-{}-{}.jsonl", NodeId(node), rescued.index));
+    let file = dir.join(format!(
+        "rescued-{}-{}.jsonl",
+        NodeId(node),
+        rescued.summary.index
+    ));
     // A crash must not leave a file that looks complete.
     let part = file.with_extension("part");
     let _ = fs::remove_file(&part);
-    rescued.save(&part)?;
+    rescued::save(&part, |file| rescued.write(file))?;
     fs::rename(&part, &file).and_then(|()| sync_parent(&file))?;
-    warn!(file = %file.display(), stanzas = rescued.stanzas(), "saved the stanzas queued on this node");
+    warn!(file = %file.display(), stanzas = rescued.summary.stanzas, "saved the stanzas queued on this node");
     Ok(Some(file))
 }
 
-/// As [`keep`], if the node in this directory has stopped because its state differs.
-///
-/// # Errors
-/// As [`keep`].
-pub fn keep_if_differing(dir: &Path) -> io::Result<Option<PathBuf>> {
-    Record::read(dir).map_or(Ok(None), |record| keep(dir, record.node))
+/// Answers a request of `xmpp` about a directory, as [`rescued`] describes. Returns `None` if
+/// `request` is not such a request.
+pub fn answer(request: &OsStr, dir: &Path, mut out: impl Write) -> Option<io::Result<()>> {
+    let answered = match request.to_str()? {
+        rescued::READ => match Rescued::read(dir) {
+            Ok(read) => reply(&mut out, Ok(&read.summary)).and_then(|()| read.write(out)),
+            Err(error) => reply::<Summary>(out, Err(error)),
+        },
+        rescued::KEEP => {
+            let kept = Record::read(dir).map_or(Ok(None), |record| keep(dir, record.node));
+            reply(
+                out,
+                kept.map(|it| it.map(|file| file.display().to_string())),
+            )
+        }
+        _ => return None,
+    };
+    Some(answered)
+}
+
+fn reply<T: Serialize>(mut out: impl Write, result: io::Result<T>) -> io::Result<()> {
+    let reply: Reply<T> = result.map_err(Into::into);
+    writeln!(out, "{}", serde_json::to_string(&reply)?)
 }
 
 /// How often a log is read before it counts as damaged.

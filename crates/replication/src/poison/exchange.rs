@@ -10,8 +10,7 @@ use std::path::Path;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-
-use super::{Fault, Verdict, skip, skipped};
+use xmpp_base::halt::{Fault, Verdict, skip, skipped};
 
 /// The kind of the request between nodes: JSON of a [`Report`], answered with another.
 pub const REQUEST_KIND: u8 = 56;

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use xmpp_base::halt::{Fault, StepId, skipped};
 use xmpp_base::warn;
 use xmpp_core::router::{
     ApplyEvent, Command, Deletion, NodeRun, Observer, Router, Step, Subject, Traffic, Unreadable,
@@ -19,7 +20,7 @@ use xmpp_core::router::{
 };
 use xmpp_node_api::version::VERSION;
 
-use super::{Fault, StepId, skipped, supervision};
+use super::supervision;
 
 /// See the module documentation.
 #[derive(Debug, Default)]

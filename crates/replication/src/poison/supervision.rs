@@ -12,8 +12,9 @@ use std::time::Duration;
 use std::{env, io};
 
 use xmpp_base::error;
+use xmpp_base::halt::Fault;
 
-use super::{Fault, Guard};
+use super::Guard;
 
 /// How long a step may take by default. The liveness probe of a pod fails after 25 to 30 seconds.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(20);

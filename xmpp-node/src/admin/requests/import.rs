@@ -30,7 +30,6 @@ use xmpp_transfer::lifecycle::Carried;
 use super::deletion::stored_offline_messages;
 use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};
-use crate::auth::passwords;
 use crate::store::Store;
 
 /// How long a request waits for space in the journal, and how often it looks.
@@ -50,7 +49,7 @@ struct Passwords {
 
 impl Secrets for Passwords {
     fn derive(&self, password: &str) -> Result<Option<Credentials>, &'static str> {
-        let prepared = passwords::prepared(password).filter(|it| !it.is_empty());
+        let prepared = xmpp_core::password::prepared(password).filter(|it| !it.is_empty());
         let prepared =
             prepared.ok_or("the password is empty or contains prohibited characters (RFC 4013)")?;
         let salt = || sealing::random().map_err(|_| "the system's random number generator failed");

@@ -39,7 +39,6 @@ use super::names;
 use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer, not_initialized};
 use crate::auth::domains::address;
-use crate::auth::passwords;
 
 pub(super) async fn put_user(
     state: &Writer,
@@ -297,7 +296,8 @@ async fn configure_user(
 }
 
 pub(super) fn prepared(password: &Secret) -> Result<String, AdminError> {
-    let prepared = passwords::prepared(password.expose()).map(std::borrow::Cow::into_owned);
+    let prepared =
+        xmpp_core::password::prepared(password.expose()).map(std::borrow::Cow::into_owned);
     prepared
         .ok_or_else(|| AdminError::invalid("password: contains prohibited characters (RFC 4013)"))
 }

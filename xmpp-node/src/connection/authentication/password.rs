@@ -5,13 +5,13 @@
 use std::sync::{Arc, Once};
 
 use tokio::time::Instant;
+use xmpp_core::password::prepared;
 use xmpp_core::scram::Password;
 use xmpp_core::stream::Login;
 use xmpp_node_api::status::ClientRefusalCause;
 
 use super::credentials::{Attempt, Found, count_attempt};
 use super::{Done, Pending, QUEUE_TIMEOUT, browser};
-use crate::auth::passwords::prepared;
 use crate::connection::Connection;
 
 impl Connection {

@@ -97,7 +97,7 @@ impl Network for SystemNetwork {
     }
 
     async fn connect(&self, address: SocketAddr) -> io::Result<Box<dyn Socket>> {
-        let socket = crate::outgoing::connect(address).await?;
+        let socket = xmpp_outgoing::connect(address).await?;
         let options = SockRef::from(&socket);
         // The kernel must not deliver the rest of an abandoned link later: the next link sends
         // those stanzas again.

@@ -7,9 +7,9 @@
 use std::time::Duration;
 
 use reqwest::redirect::{Attempt, Policy};
+use xmpp_outgoing::{Route, Trust};
 
 use crate::auth::http_client::body;
-use crate::outgoing::{self, Route, Trust};
 
 /// The path of challenges (RFC 8555, 8.3).
 pub(super) const PATH: &str = "/.well-known/acme-challenge/";
@@ -40,7 +40,7 @@ async fn fetch(url: &str, cluster: &str) -> Result<(), String> {
             (false, _) => attempt.error("CAs follow redirects only to the ports 80 and 443"),
         }
     };
-    let client = outgoing::builder(Route::Direct, Trust::Anything)
+    let client = xmpp_outgoing::builder(Route::Direct, Trust::Anything)
         .map_err(|error| error.to_string())?
         .redirect(Policy::custom(redirect))
         .connect_timeout(CONNECT_TIMEOUT)

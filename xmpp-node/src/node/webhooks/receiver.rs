@@ -17,11 +17,11 @@ use xmpp_base::security::sealing::{SealingError, SealingKey};
 use xmpp_base::system;
 use xmpp_core::modules::events::Webhook;
 use xmpp_node_api::admin::Secret;
+use xmpp_outgoing::{Route, Trust};
 
 use super::addresses::{self, Lookup, Resolver};
 use super::secrets;
 use crate::auth::http_client;
-use crate::outgoing::{self, Route, Trust};
 
 const TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -134,7 +134,7 @@ fn client(url: &Url, ca: Option<&str>, lookup: Lookup) -> anyhow::Result<Client>
         _ => Trust::Only(&own),
     };
 
-    let builder = outgoing::builder(Route::Direct, trust)?
+    let builder = xmpp_outgoing::builder(Route::Direct, trust)?
         .timeout(TIMEOUT)
         .redirect(Policy::none())
         .dns_resolver(Arc::new(Resolver::new(url, lookup)));

@@ -29,8 +29,8 @@ use xmpp_node_api::admin::{Upload, UploadBucket};
 use self::style::Style;
 use super::headers;
 use crate::connection::StreamContext;
-use crate::outgoing::Route;
-use crate::store::s3::{self, AccessKey, Client, DEFAULT_REGION, Settings, Unsigned};
+use xmpp_outgoing::Route;
+use xmpp_outgoing::s3::{self, AccessKey, Client, DEFAULT_REGION, Settings, Unsigned};
 
 /// What the sealed settings are bound to. No domain and no user has such a name.
 pub(crate) const SEALED_FOR: &str = "upload settings";

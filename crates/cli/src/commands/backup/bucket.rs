@@ -1,6 +1,6 @@
 //! Backups in a bucket of an S3-compatible store.
 //!
-//! The client is that of [`xmpp_node::store::s3`]. It gets credentials, retries what has failed,
+//! The client is that of [`xmpp_outgoing::s3`]. It gets credentials, retries what has failed,
 //! and sends a large backup in parts. The object appears only when it is complete. Each request
 //! with content carries a checksum, which the store verifies and which buckets with object lock
 //! require.
@@ -19,7 +19,7 @@ use reqwest::Url;
 use rustls::pki_types::CertificateDer;
 use xmpp_files::bounded;
 use xmpp_files::pem;
-use xmpp_node::store::s3::{self, Client, DEFAULT_REGION, Settings};
+use xmpp_outgoing::s3::{self, Client, DEFAULT_REGION, Settings};
 
 use self::cause::Operation;
 pub(super) use self::download::Download;

@@ -7,9 +7,9 @@ use clap::Args;
 use tokio::time::{Instant, sleep};
 use xmpp_admin::connection::{AdminClient, ClientError, Obstacle};
 use xmpp_admin::progress::with_wait_notice;
+use xmpp_base::halt::{self, Halt, Verdict};
 use xmpp_base::security::identity::SKIPPED;
 use xmpp_node_api::shell::word;
-use xmpp_replication::poison::{self, Halt, Verdict};
 
 use crate::home::{Home, local, process};
 use crate::{Answer, Failure, Output};
@@ -66,7 +66,7 @@ impl SkipArguments {
         }
         let began = Instant::now();
         let Halt { fault, verdict } = self.check(read()?)?;
-        let list = poison::skip_list_with(&dir, &fault).map_err(|error| local(&dir, &error))?;
+        let list = halt::skip_list_with(&dir, &fault).map_err(|error| local(&dir, &error))?;
         Home::new(dir.clone()).write(SKIPPED, &list)?;
         let needs_recovery = verdict == Verdict::NoMajority;
         let restart = async {

@@ -20,8 +20,8 @@ use zeroize::Zeroizing;
 
 use super::{Answer, Failure, Output, details};
 use crate::managed;
-use xmpp_node::auth::passwords::prepared;
 use xmpp_node_api::shell::word;
+use xmpp_protocol::password::prepared;
 
 /// The largest file, enough for more than a hundred thousand users.
 const MAX_BYTES: u64 = 16 << 20;

@@ -23,7 +23,6 @@ use xmpp_transfer::merge::{self, Known, RecordSummary};
 
 use super::{Kind, Window, bounds, carry, converter, estimate, flush, nothing_imported};
 use crate::admin::requests::state::{Reader, Writer};
-use crate::auth::passwords;
 
 const GROUP_FULL: &str = "only a group is left out: it has the maximum number of rooms, or the \
      cluster has the maximum number of groups";
@@ -47,7 +46,7 @@ pub(crate) async fn merge_import(state: &Writer, mut request: Merge) -> Result<M
         .collect();
     let converted = spawn_blocking(move || {
         let matches = |credentials: &Credentials, password: &str| {
-            passwords::prepared(password).is_some_and(|it| credentials.matches(&it))
+            xmpp_core::password::prepared(password).is_some_and(|it| credentials.matches(&it))
         };
         let each = records.iter_mut().zip(&known);
         let each = each.map(|(record, it)| RecordSummary::of(record, it, matches));

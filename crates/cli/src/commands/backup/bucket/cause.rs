@@ -3,8 +3,8 @@
 //! and message follow it.
 
 use jiff::SignedDuration;
-use xmpp_node::store::s3::{Answer, Error, LastRequest};
 use xmpp_node_api::wire_text::NOT_IN_TIME;
+use xmpp_outgoing::s3::{Answer, Error, LastRequest};
 
 use crate::{Failure, managed};
 

@@ -16,7 +16,7 @@ use object_store::{GetOptions, GetRange, ObjectStore as _};
 use tokio::runtime::Handle;
 use tokio::time::timeout;
 use xmpp_backup::BackupError;
-use xmpp_node::store::s3::{TIMEOUT, observed};
+use xmpp_outgoing::s3::{TIMEOUT, observed};
 
 use super::cause::{self, Operation};
 use super::{Bucket, path};

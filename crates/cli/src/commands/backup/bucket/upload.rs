@@ -14,7 +14,7 @@ use futures::TryStreamExt as _;
 use object_store::path::Path;
 use object_store::{MultipartUpload, ObjectStore as _, ObjectStoreExt as _, PutMode, PutPayload};
 use tokio::time::timeout;
-use xmpp_node::store::s3::{self, TIMEOUT, observed};
+use xmpp_outgoing::s3::{self, TIMEOUT, observed};
 
 use super::cause::Operation;
 use super::{Bucket, path};

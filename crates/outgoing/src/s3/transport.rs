@@ -28,7 +28,7 @@ use tokio::time::timeout;
 use xmpp_base::system::spawn_blocking;
 
 use super::{Answer, Error, LastRequest, Settings};
-use crate::outgoing::{self, Route, Trust};
+use crate::{Route, Trust};
 
 /// The longest wait for a response, or for its next piece.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
@@ -113,7 +113,7 @@ impl Transport {
     pub(super) async fn http(&self) -> anyhow::Result<&Client> {
         let authorities = Arc::clone(&self.authorities);
         let build = move || {
-            let builder = outgoing::builder(Route::Proxied, Trust::SystemAnd(&authorities))?;
+            let builder = crate::builder(Route::Proxied, Trust::SystemAnd(&authorities))?;
             // A redirect would carry a signature for another host.
             anyhow::Ok(builder.redirect(redirect::Policy::none()).build()?)
         };

@@ -4,7 +4,7 @@
 //! signs the URLs that XMPP clients use. Requests follow no redirects.
 
 mod answer;
-pub(crate) mod presign;
+pub mod presign;
 mod transport;
 
 use std::ops::Range;
@@ -19,7 +19,7 @@ use rustls::pki_types::CertificateDer;
 use xmpp_node_api::admin::Secret;
 
 pub use self::answer::{Answer, Error, LastRequest};
-pub(crate) use self::presign::Unsigned;
+pub use self::presign::Unsigned;
 pub use self::transport::{TIMEOUT, observed};
 use self::transport::{Transport, recorded};
 
@@ -43,9 +43,11 @@ pub struct Settings {
 
 /// A long-lived access key.
 #[derive(Clone, Debug)]
-pub(crate) struct AccessKey {
-    pub(crate) id: String,
-    pub(crate) secret: Secret,
+pub struct AccessKey {
+    /// The public part.
+    pub id: String,
+    /// The part that signs.
+    pub secret: Secret,
 }
 
 /// A client for one bucket.
@@ -57,7 +59,7 @@ pub struct Client {
 
 impl Settings {
     /// The URL of an object, with the path encoded as signatures need it.
-    pub(crate) fn object_url(&self, key: &str) -> Url {
+    pub fn object_url(&self, key: &str) -> Url {
         let mut url = self.endpoint.clone();
         let base = self.endpoint.path().trim_end_matches('/');
         let bucket = (!self.virtual_host).then_some(&*self.bucket);
@@ -114,7 +116,7 @@ impl Client {
     }
 
     /// A client that uses this key and no other credentials, and does not retry.
-    pub(crate) fn with_key(settings: Settings, key: &AccessKey) -> object_store::Result<Self> {
+    pub fn with_key(settings: Settings, key: &AccessKey) -> object_store::Result<Self> {
         let builder = AmazonS3Builder::new()
             .with_access_key_id(&key.id)
             .with_secret_access_key(key.secret.expose());
@@ -132,7 +134,7 @@ impl Client {
     }
 
     /// The HTTP client, for presigned URLs.
-    pub(crate) async fn http(&self) -> anyhow::Result<&reqwest::Client> {
+    pub async fn http(&self) -> anyhow::Result<&reqwest::Client> {
         self.transport.http().await
     }
 
@@ -147,11 +149,7 @@ impl Client {
 
     /// The first keys with a prefix, in their order: at most `limit`, and possibly fewer than there
     /// are.
-    pub(crate) async fn list_first(
-        &self,
-        prefix: &str,
-        limit: usize,
-    ) -> Result<Vec<String>, Error> {
+    pub async fn list_first(&self, prefix: &str, limit: usize) -> Result<Vec<String>, Error> {
         let options = PaginatedListOptions {
             max_keys: Some(limit),
             ..PaginatedListOptions::default()
@@ -161,11 +159,7 @@ impl Client {
     }
 
     /// Reads a part of an object; `None` if there is no such object.
-    pub(crate) async fn read(
-        &self,
-        key: &Path,
-        range: Range<u64>,
-    ) -> Result<Option<Vec<u8>>, Error> {
+    pub async fn read(&self, key: &Path, range: Range<u64>) -> Result<Option<Vec<u8>>, Error> {
         match observed(self.store.get_range(key, range)).await {
             Ok(bytes) => Ok(Some(bytes.to_vec())),
             Err(error) if matches!(*error.source, object_store::Error::NotFound { .. }) => Ok(None),

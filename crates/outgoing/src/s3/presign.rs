@@ -14,18 +14,22 @@ use reqwest::Url;
 use super::{AccessKey, Settings};
 
 /// A request to presign.
-pub(crate) struct Unsigned<'a> {
-    pub(crate) method: &'static str,
+pub struct Unsigned<'a> {
+    /// The method of HTTP.
+    pub method: &'static str,
     /// The key of the object.
-    pub(crate) object: &'a str,
-    pub(crate) query: &'a [(&'a str, &'a str)],
+    pub object: &'a str,
+    /// The parameters beside those of the signature.
+    pub query: &'a [(&'a str, &'a str)],
     /// Headers that the request must have, with names in lower case.
-    pub(crate) headers: &'a [(&'a str, &'a str)],
-    pub(crate) valid_for: Duration,
+    pub headers: &'a [(&'a str, &'a str)],
+    /// How long the bucket accepts the URL.
+    pub valid_for: Duration,
 }
 
 impl Unsigned<'_> {
-    pub(crate) fn sign(&self, bucket: &Settings, key: &AccessKey, now: Timestamp) -> Url {
+    /// The URL with which anybody can make this request.
+    pub fn sign(&self, bucket: &Settings, key: &AccessKey, now: Timestamp) -> Url {
         let mut url = bucket.object_url(self.object);
         let host = url.host_str().unwrap_or_default();
         let host = url

@@ -1,5 +1,9 @@
 //! Builds every HTTP client and every lasting connection to another server, so that all treat
-//! proxies, CAs and firewalls alike.
+//! proxies, CAs and firewalls alike. [`s3`] uses such a client for files and backups.
+
+#![cfg_attr(not(test), deny(clippy::disallowed_methods, clippy::disallowed_types))]
+
+pub mod s3;
 
 use std::error::Error as _;
 use std::io::{self, ErrorKind};
@@ -22,7 +26,7 @@ static PROXIES: LazyLock<Proxies> = LazyLock::new(|| Proxies::from_env(Conventio
 
 /// How a client reaches servers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Route {
+pub enum Route {
     /// Through the proxy that the environment names for the URL, if there is one.
     Proxied,
     /// Never through a proxy.
@@ -31,16 +35,17 @@ pub(crate) enum Route {
 
 /// The CAs that a client trusts.
 #[derive(Clone, Copy)]
-pub(crate) enum Trust<'a> {
+pub enum Trust<'a> {
     /// The CAs of the system, and the given ones.
     SystemAnd(&'a [CertificateDer<'static>]),
+    /// Only the given CAs.
     Only(&'a [CertificateDer<'static>]),
     /// Any certificate, as an ACME CA that follows a redirect.
     Anything,
 }
 
 /// Begins a client. Blocks while it reads the CAs of the system.
-pub(crate) fn builder(route: Route, trust: Trust<'_>) -> Result<ClientBuilder, rustls::Error> {
+pub fn builder(route: Route, trust: Trust<'_>) -> Result<ClientBuilder, rustls::Error> {
     // Web application firewalls refuse requests without this header.
     let builder = Client::builder().user_agent(concat!("xmpp-node/", env!("CARGO_PKG_VERSION")));
 
@@ -78,7 +83,7 @@ fn tls(roots: RootCertStore) -> Result<ClientConfig, rustls::Error> {
 
 /// Opens a connection that may stay idle. Its probes keep firewalls and NAT gateways from
 /// forgetting it.
-pub(crate) async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
+pub async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
     let socket = TcpStream::connect(address).await?;
     socket.set_nodelay(true)?;
     SockRef::from(&socket).set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE_DELAY))?;
@@ -92,7 +97,7 @@ fn proxy(url: &Url) -> Option<&'static Proxy> {
 impl Route {
     /// An error with its causes, and with the part that a proxy has in it. The URL is left out,
     /// because its query may have a secret.
-    pub(crate) fn causes(self, error: reqwest::Error) -> String {
+    pub fn causes(self, error: reqwest::Error) -> String {
         let note = match self {
             Self::Proxied if error.is_request() => {
                 let used = error.url().and_then(proxy);
