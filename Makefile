@@ -14,10 +14,9 @@ help: ## this list
 
 demo: ## run three nodes and three bridges on loopback for a minute; ARGS='--fault leader' or ARGS=--chat is passed on
 	@scripts/setup/require
-	@[ -e "$(TARGET)/demo/build" ] || echo 'Compiling about 400 crates: 7 minutes on two cores, this once' >&2
-	cargo build --locked --profile demo --no-default-features --package xmpp-demo --package xmpp-node --bin xmpp-demo --bin xmpp-node
+	@scripts/build/debug xmpp-demo xmpp-node
 	$(if $(filter --chat,$(ARGS)),@scripts/web-client $(TARGET)/web-client || echo 'Continuing without the web client' >&2)
-	XMPP_WEB_CLIENT_DIR="$(abspath $(TARGET))/web-client" $(TARGET)/demo/xmpp-demo $(if $(filter --chat,$(ARGS)),,--for 60s) $(ARGS)
+	XMPP_WEB_CLIENT_DIR="$(abspath $(TARGET))/web-client" $(TARGET)/debug/xmpp-demo $(if $(filter --chat,$(ARGS)),,--for 60s) $(ARGS)
 
 cluster: ## build the images and run an XMPP cluster on a local Kubernetes; needs Docker and kind, or root on Linux
 	@scripts/cluster/local up
