@@ -4,7 +4,7 @@
 //! their order, and the module of each.
 //!
 //! A module uses only those above it in this table, except that [`crd`] uses the names, quantities
-//! and releases of [`model`]. A test enforces this.
+//! and releases of [`model`]. `make verify` enforces this.
 //!
 //! | Module | Contains |
 //! |---|---|
@@ -38,8 +38,6 @@ pub mod controller;
 pub mod crd;
 pub mod keyring;
 pub mod kubeconfig;
-#[cfg(test)]
-mod layers;
 pub mod lease;
 pub mod members;
 pub mod metrics;

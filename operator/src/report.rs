@@ -203,7 +203,7 @@ pub fn status(found: &Findings<'_>, before: Option<&XmppClusterStatus>) -> XmppC
         conditions: conditions::all(found, group.as_ref(), good, before),
         plan: Some(PlanStatus {
             step: found.plan.step.name().to_owned(),
-            message: found.plan.why.clone(),
+            message: found.plan.why.to_string(),
         }),
         backup: found.backup_findings.last.clone(),
         jitsi: jitsi(found),

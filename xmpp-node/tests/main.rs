@@ -1,4 +1,3 @@
 //! The integration tests of this crate, in one executable so that it is linked once.
 
-mod layers;
 mod process;
