@@ -36,6 +36,8 @@ const LEVEL_7: &[u8] = include_bytes!("../testdata/snapshot-9-level-7");
 const LEVEL_8: &[u8] = include_bytes!("../testdata/snapshot-9-level-8");
 /// The code of release 0.7.0 has written this snapshot. Every module has state in it.
 const LEVEL_9: &[u8] = include_bytes!("../testdata/snapshot-9-level-9");
+/// The code of release 0.8.0 has written this snapshot. Every module has state in it.
+const LEVEL_10: &[u8] = include_bytes!("../testdata/snapshot-9-level-10");
 
 #[test]
 fn a_snapshot_of_level_6_keeps_its_bytes_and_digests() {
@@ -165,8 +167,34 @@ fn the_state_of_level_9_rises_to_level_10_and_keeps_its_size() {
 }
 
 #[test]
+fn a_snapshot_of_level_10_keeps_its_bytes_and_digests() {
+    let router = restored(LEVEL_10).expect("readable");
+    assert_eq!(router.level(), Level(10));
+    assert!(snapshot(&router) == LEVEL_10, "it is written otherwise");
+
+    let digests = [router.digest(), router.configuration_digest()];
+    assert_eq!(
+        digests.map(|it| it[..16].to_owned()),
+        ["6115d3885db4a961", "c2484f10e1221d19"]
+    );
+    assert_eq!(router.persistent_bytes(), 11478);
+}
+
+#[test]
+fn the_state_of_level_10_rises_to_level_11_and_keeps_its_size() {
+    let before = restored(LEVEL_10).expect("readable");
+    let mut raised = before.clone();
+    testing::raise(&mut raised, Level(11)).expect("the next level");
+
+    let read = restored(&snapshot(&raised)).expect("readable");
+    assert!(read == raised, "the snapshot has lost something");
+    assert_eq!(read.digest(), raised.digest());
+    assert_eq!(read.persistent_bytes(), before.persistent_bytes());
+}
+
+#[test]
 fn the_level_decides_the_version_of_a_section() {
-    for (level, version) in [(5, 1), (6, 1), (7, 2), (8, 3), (9, 4)] {
+    for (level, version) in [(5, 1), (6, 1), (7, 2), (8, 3), (9, 4), (10, 5)] {
         let mut router = restored(LEVEL_6).expect("readable");
         testing::set_level(&mut router, Level(level));
         let mut bytes = snapshot(&router).to_vec();

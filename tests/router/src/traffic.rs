@@ -5,9 +5,11 @@
 //! levels 0 to 4, with the type names of that commit, commit b94adc5 for level 5, and for level 6,
 //! commit bfe4ffb with the present names of levels. Those of level 7 come from commit fa00323 with
 //! a level 8 that had no rules yet, and those of level 8 from commit 617a120. Those of level 9
-//! come from the core of commit 5f41567 with a level 10 that had no rules yet.
+//! come from the core of commit 5f41567 with a level 10 that had no rules yet, and those of level
+//! 10 from commit 3b86bc4.
 
 mod chat;
+mod level_10;
 mod level_6;
 mod level_7;
 mod level_8;
@@ -301,6 +303,9 @@ fn run_seeds(level: u16, has_chat: bool, seeds: usize) -> String {
         if has_chat && level >= 9 {
             traffic.start_level_9();
         }
+        if has_chat && level >= 10 {
+            traffic.start_level_10();
+        }
         for step in 0..800 {
             traffic.step();
             if has_chat {
@@ -317,6 +322,9 @@ fn run_seeds(level: u16, has_chat: bool, seeds: usize) -> String {
             }
             if has_chat && level >= 9 {
                 traffic.level_9_step();
+            }
+            if has_chat && level >= 10 {
+                traffic.level_10_step(&store);
             }
             let router = &traffic.harness.router;
             all.update(router.digest().as_bytes());
@@ -390,10 +398,16 @@ fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_7() {
     assert_eq!([false, true].map(|has_chat| run(9, has_chat)), expected);
 }
 
+#[test]
+fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_8() {
+    let expected = ["86093d3182c5e0f9", "b9bd2bd52d6387a0"];
+    assert_eq!([false, true].map(|has_chat| run(10, has_chat)), expected);
+}
+
 /// The part of the previous test that is cheap enough for `make test`.
 #[test]
-fn its_first_seed_with_chat_leads_to_the_states_of_release_0_7() {
-    assert_eq!(run_seeds(9, true, 1), "08a60c98c2b5386a");
+fn its_first_seed_with_chat_leads_to_the_states_of_release_0_8() {
+    assert_eq!(run_seeds(10, true, 1), "7b5d89d4d6cd4c13");
 }
 
 #[test]

@@ -34,7 +34,7 @@ fn set_archive(is_on: bool, days: Option<u32>) -> Command<'static> {
     archive::Command::Set(settings).into()
 }
 
-fn set_upload(days: u32) -> Command<'static> {
+pub(super) fn set_upload(days: u32) -> Command<'static> {
     let settings = upload::Settings {
         url: "https://chat.test".to_owned(),
         file_bytes: 1 << 10,
