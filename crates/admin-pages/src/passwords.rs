@@ -1,6 +1,6 @@
 //! The password file of the web pages. Each user has a line
 //! `name:$pbkdf2-sha256$i=600000$<salt>$<hash>`, with salt and hash in base64 without padding. The
-//! line of an administrator ends with `:admin`; no line of release 0.2.0 does.
+//! line of an administrator ends with `:admin`.
 //!
 //! The file is reloaded when it changes, so a new password is valid at once and ends the sessions
 //! of the old one. At most 64 KiB and 100 users are read. Invalid lines are logged and skipped.

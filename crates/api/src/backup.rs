@@ -45,8 +45,7 @@ pub struct Contents {
     pub store: Option<StoreContents>,
     /// The key that encrypts the secrets in the state: 64 hexadecimal digits.
     pub sealing_key: Secret,
-    /// The CA that clients and bridges trust, if the cluster manages it. Releases before 0.4.0
-    /// ignore this field.
+    /// The CA that clients and bridges trust, if the cluster manages it.
     pub domain_ca: Option<DomainCa>,
     /// The answer to a request for an incremental backup. It is absent below level 6.
     pub increment: Option<Increment>,

@@ -308,7 +308,7 @@ impl Default for Clients {
 /// The default of `clients.anonymous_users`.
 const DEFAULT_ANONYMOUS_USERS: u32 = 1_000;
 
-// Earlier releases refuse the key, so it is written only if it says something.
+// The default is not written, because a changed file makes the operator replace the pods.
 fn is_usual_anonymous(users: &u32) -> bool {
     *users == DEFAULT_ANONYMOUS_USERS
 }

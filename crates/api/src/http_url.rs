@@ -1,6 +1,6 @@
 //! Checks each new HTTP URL that a user gives. Callers store and compare the text as it was given.
 //!
-//! Earlier releases stored some URLs that no client can use, and a change of other settings sends
+//! A cluster may have stored URLs that no client can use, and a change of other settings sends
 //! them again. So [`Request::validation_error`] still accepts them, and the node calls
 //! [`Request::validate_new_urls`] with the URLs that it has.
 

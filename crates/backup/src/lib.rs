@@ -6,8 +6,7 @@
 //! "xmpp-backup 2\n" | label with a link       | age(gzip(link, content with the state in chunks)) | index of the chunks
 //! ```
 //! Version 2 is written from level 6 on. The last form is part of a [`chain`]. The label of the
-//! second form ends with a checksum, unless it was written to a stream or by release 0.4, which
-//! ignores that field.
+//! second form may end with a checksum, which is missing if it was written to a stream.
 //!
 //! The label says what a person needs to choose a backup ([`Label`]). Everything else is sealed,
 //! since a backup contains the secrets of all bridges and the key that opens them. Inside is what a

@@ -1,6 +1,6 @@
 //! Refuses an option that the cluster's level does not have yet.
 //!
-//! A node of the previous release would only report an unknown field, and a command of several
+//! The node would not name the option, and a command of several
 //! requests would stop halfway.
 
 use xmpp_admin::connection::AdminClient;

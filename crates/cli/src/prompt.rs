@@ -45,7 +45,8 @@ pub(super) fn read_secret(path: &Path) -> Result<Secret, Failure> {
     })
 }
 
-/// Like [`read_secret`], but takes all that release 0.1.0 took, with a warning on standard error.
+/// Like [`read_secret`], but also takes what only a stored secret may contain, with a warning on
+/// standard error.
 pub(super) fn interpretations(path: &Path) -> Result<Interpretations, Failure> {
     read(path, interpretations_of)
 }

@@ -3,8 +3,7 @@
 
 use xmpp_node_api::time::Timestamp;
 
-/// The time that a certificate has left, and its whole lifetime, which nodes before release 0.5 do
-/// not report.
+/// The time that a certificate has left, and its whole lifetime if the node reports that.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Lifetime {
     pub(crate) left_ms: u64,

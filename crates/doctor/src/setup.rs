@@ -143,7 +143,7 @@ pub(crate) fn allow_push(status: &NodeStatus, domain: &str) -> Fix {
 
 /// How a new host joins the cluster of this member. Only the cluster's own CA can invite one.
 pub fn add_host(status: &NodeStatus) -> Fix {
-    // Members of every release report this file, which `xmpp init` and `xmpp join` write.
+    // `xmpp init` and `xmpp join` write this file.
     let file = &status.peer_certificate.certificate_file;
     Fix::either(
         match file.ends_with("internal-node.crt") {

@@ -51,7 +51,7 @@ pub fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, PemErr
 
 /// Reads the certificates of a setting that a cluster has stored, at least one.
 ///
-/// Releases up to 0.7.0 also stored PEM with unusable blocks, and then trusted only what rustls
+/// Stored PEM may have unusable blocks, and its cluster trusts only what rustls
 /// finds by itself. Such a setting must neither fail nor trust more.
 ///
 /// # Errors

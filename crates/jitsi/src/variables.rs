@@ -121,8 +121,8 @@ pub fn lockout(jitsi: &Jitsi) -> Option<&'static str> {
     )
 }
 
-/// Removes the options that a cluster at this level lacks, but whose variables earlier releases
-/// have accepted. Those that the administrator has also named elsewhere stay.
+/// Removes the options that a cluster at this level lacks, but whose variables must not prevent a
+/// setup. Those that the administrator has also named elsewhere stay.
 pub fn defer_options(features: &mut JitsiFeatures, level: u16, is_named: impl Fn(&str) -> bool) {
     for name in ["message_moderation", "presence_identity"] {
         if level < 9

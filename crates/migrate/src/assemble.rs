@@ -214,7 +214,7 @@ impl Assembler<'_> {
         };
         match head.room.take() {
             Some(mut room) => {
-                // Release 0.6.0 has omitted the details of a room without groups.
+                // An export may omit the details of a room without groups.
                 if self.source.has_group_details {
                     room.group_details.get_or_insert_default();
                 }

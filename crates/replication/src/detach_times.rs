@@ -7,7 +7,7 @@
 //!
 //! A node that fails can propose nothing. So a session has the long time for as long as it has a
 //! stream, and a healthy node sets the usual time just before it detaches the session. The time is
-//! in the replicated state: it holds under every leader, also one of an older release, and
+//! in the replicated state: it holds under every leader, and
 //! whichever command reports the failure.
 //!
 //! Chat clients have the long time in both cases. If they have a push registration, it also lets

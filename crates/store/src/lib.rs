@@ -138,14 +138,13 @@ pub trait Database: Send + Sync {
     /// Does a bounded step of index maintenance, and returns whether it should be called again.
     /// Queries are correct without it.
     ///
-    /// The first call upgrades the schema to version 2, which release 0.3.0 cannot open. So a node
-    /// calls it only from level 6 on.
+    /// The first call upgrades the schema to version 2, so a node calls it only from level 6 on.
     fn index(&self) -> Result<bool, Error> {
         Ok(false)
     }
 
-    /// Upgrades the schema to the latest version, without reading any row. Release 0.5.0 cannot
-    /// open that, so a node calls it only from level 8 on.
+    /// Upgrades the schema to the latest version, without reading any row. A node calls it only
+    /// from level 8 on.
     fn upgrade(&self) -> Result<(), Error> {
         Ok(())
     }

@@ -4,8 +4,8 @@
 //! A Job has no deadline, since its time grows with the data. The command ends by itself when it
 //! makes no progress, and [`super::stuck`] ends a Job that hangs for another reason.
 //!
-//! What older releases do not know is passed in variables: they ignore those, and would refuse
-//! options.
+//! A Job has the members' image, which may be too old for an option. So some are passed in
+//! variables.
 
 use anyhow::bail;
 use k8s_openapi::api::batch::v1::{CronJob, CronJobSpec, Job, JobSpec, JobTemplateSpec};

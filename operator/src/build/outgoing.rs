@@ -5,7 +5,7 @@
 //! So all TCP ports of the pods in the Service's namespace are allowed too.
 //!
 //! Hosts and ports come from the text of a URL as it was given. A parser would normalise or refuse
-//! some URLs that earlier releases accepted, and an upgrade would then change their rules.
+//! some URLs that clusters have in force, and so change their rules.
 
 use std::collections::BTreeSet;
 

@@ -1,6 +1,6 @@
 //! Kubernetes' own ways to write a value: quantities as numbers or text, and names such as `UDP`.
 //!
-//! A value is read into the form that earlier releases have, so the hash of a spec does not depend
+//! A value is read into one form, so the hash of a spec does not depend
 //! on quotation marks or on the spelling of a name.
 
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;

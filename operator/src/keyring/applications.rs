@@ -56,7 +56,7 @@ impl Credentials {
 struct RestoredTokens {
     /// The fingerprint of the credentials beside which the tokens stay valid.
     beside: String,
-    /// Members before release 0.6.0 have no IDs, and keep their previous token instead.
+    /// Empty if the members report no IDs. Then they keep their previous token instead.
     ids: Vec<String>,
     /// The cluster in which that previous token is the restored one.
     cluster: String,

@@ -19,7 +19,7 @@ pub(crate) const HOME: &str = "home";
 /// Key of the cluster's record: [`Origin::original`].
 pub(crate) const ORIGINAL: &str = "copyOf";
 /// Key of the cluster's record: the same for a drill. Until it takes over, a drill also has
-/// [`ORIGINAL`], so that operator 0.5.0 isolates or stops it.
+/// [`ORIGINAL`].
 pub(crate) const DRILL_OF: &str = "drillOf";
 /// Key of the cluster's record: [`Origin::has_taken_over`].
 pub(crate) const TAKEN_OVER: &str = "takenOver";
@@ -75,7 +75,7 @@ pub(crate) fn former_home(
 
     let home = match observed.recorded(cluster, HOME) {
         Some(home) => home.to_owned(),
-        // Under operator 0.4.0, a single member could move and keep its outdated template.
+        // A single member that serves may have moved, and kept its outdated template.
         None if is_available && cluster.spec.replicas == 1 => return None,
         None => unrecorded_home(cluster, observed)?,
     };

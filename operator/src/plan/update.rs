@@ -13,7 +13,7 @@
 //!
 //! Two annotations of the StatefulSet tell the owner's changes from the operator's: [`ASKED`] is
 //! the hash of what the spec said about pods, and [`BUILT`] that of the template as the operator
-//! had built it. Operators before 0.2.0 wrote neither.
+//! had built it. A StatefulSet may lack both.
 
 use anyhow::Result;
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec};
@@ -183,7 +183,7 @@ impl Running<'_> {
         let desired = stateful_set(objects)?;
         let same = match self.set.annotation(BUILT) {
             Some(before) => before == built,
-            // Operators before 0.2.0 wrote no hash, so their template itself is compared.
+            // Without a hash, the template itself is compared.
             None => covers(desired.raw_pod_template(), self.set.raw_pod_template()),
         };
 
@@ -276,7 +276,7 @@ impl Running<'_> {
 
     /// Whether the present template was built for what the spec says about pods.
     fn was_built_for(&self, asked: &str, cluster: &Cluster) -> bool {
-        // The hash of operator 0.2.0 does not say whether a proxy is in front.
+        // A stored hash may not say whether a proxy is in front.
         let mut former = pod_fields(&cluster.spec);
         former.as_object_mut().map(|it| it.remove(PROXIED));
         match self.set.annotation(ASKED) {

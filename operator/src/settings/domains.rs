@@ -63,7 +63,7 @@ impl Desired {
 
     /// Adapts its request to a cluster at this level.
     pub(crate) fn fit_level(&mut self, level: ClusterLevel<'_>) {
-        // A member keeps a client ID that is omitted, and earlier releases reject the field.
+        // A member keeps a client ID that is omitted. Lower levels have no such field.
         if level.has(Level::BROWSER_LOGINS)
             && let Some(Request::PutDomain { domain, .. }) = &mut self.request
             && let Some(Directory::Oidc(oidc)) = &mut domain.directory
@@ -87,7 +87,7 @@ impl Desired {
             return;
         };
 
-        // Older members reject this setting, and newer ones keep its value if it is omitted.
+        // Lower levels lack this setting. At higher ones, members keep its value if it is omitted.
         let archived = &mut service.defaults.archived;
         let needed = Level::ROOM_ARCHIVE_SWITCH;
         if level.has(needed) {

@@ -50,7 +50,7 @@ pub(crate) struct Record {
 #[derive(Debug, Default)]
 pub(crate) struct Actual {
     pub(crate) groups: BTreeMap<Key, GroupDetails>,
-    /// Whether the cluster records sources. Older members refuse the fields for them.
+    /// Whether the cluster records sources. Otherwise the fields for them are refused.
     pub(crate) has_sources: bool,
 }
 

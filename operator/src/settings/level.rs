@@ -51,7 +51,7 @@ impl ClusterLevel<'_> {
     }
 }
 
-/// Members of release 0.1.0 report no level.
+/// A status without a level stands for the lowest one.
 pub(crate) fn level(leader: &NodeStatus) -> u16 {
     let status = leader.level.as_ref();
     status.map_or(Level::OLDEST.0, |it| it.current)

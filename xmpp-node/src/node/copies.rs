@@ -46,7 +46,7 @@ pub fn admit(settings: &Settings, origin: Origin<'_>) -> anyhow::Result<()> {
         return Ok(());
     };
 
-    // The downward API would change the pod template, and so replace the pods of older releases.
+    // The downward API would change the pod template, and so replace the pods of running clusters.
     let read = |path| fs::read_to_string(path).unwrap_or_default();
     let hosts = read("/etc/hosts");
     let resolver = read("/etc/resolv.conf");

@@ -14,7 +14,7 @@ use xmpp_replication::consensus::change::DRAIN_LEASE;
 
 use super::Node;
 
-/// Kind of the request between nodes. Members of 0.7.0 ignore it.
+/// Kind of the request between nodes.
 pub(crate) const LEAVE: u8 = 36;
 /// The time for the rest of a stop, besides `timing.stop_timeout`.
 const STOP_MARGIN: Duration = Duration::from_secs(10);

@@ -1,5 +1,5 @@
 //! Obeys the files that the operator puts beside a member's configuration. They are keys of the
-//! same ConfigMap, so they restart no pod, and an older operator removes them.
+//! same ConfigMap, so they restart no pod.
 //!
 //! | File | Effect |
 //! |---|---|

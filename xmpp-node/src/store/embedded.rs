@@ -23,7 +23,7 @@ use super::gap::Gap;
 const SUCCESSOR: &str = "successor";
 /// The file with the progress of the check.
 const PROGRESS: &str = "check.json";
-/// Where releases up to 0.5.0 have put a damaged store.
+/// May hold a damaged store that was set aside before an upgrade.
 const ASIDE: &str = "damaged";
 /// Holds the store of a backup until the cluster begins with it.
 const RESTORED: &str = "restored";

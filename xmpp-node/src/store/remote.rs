@@ -57,7 +57,7 @@ impl Store {
                 Request::Query(cursor, query) => {
                     postcard::to_stdvec(&self.query_here(cursor, &query).await?).ok()
                 }
-                // An earlier release copies this without comparing it.
+                // The asking member takes this without comparing it.
                 Request::Read(after, through) if self.plan().present.is_none() => {
                     let found = self.compare_complete(after, through, Asked::Enough).await?;
                     postcard::to_stdvec(&found.merged.batch).ok()

@@ -57,7 +57,7 @@ pub(super) struct Writer<'a> {
     purged_at: Instant,
     indexing: Indexing,
     pub(super) copying: Copying,
-    /// Whether a damaged file of an earlier release may wait to be deleted.
+    /// Whether a damaged file that was set aside may wait to be deleted.
     has_aside: bool,
     /// Since when no member has had what this store lacks.
     pub(super) stuck_since: Option<Instant>,

@@ -72,8 +72,7 @@ pub struct Upload {
 impl Upload {
     /// The retention that was chosen for files, if there is one.
     ///
-    /// The field is a number also without one, because `xmpp` 0.7.0 would take a missing field for
-    /// 30 days, and send that back with any other change.
+    /// Without one, the field is 0.
     #[must_use]
     pub fn own_days(&self) -> Option<u32> {
         Some(self.days).filter(|it| *it > 0)

@@ -25,7 +25,7 @@ pub enum Directory {
 }
 
 impl Directory {
-    /// Whether a setting is in use that members of release 0.3 cannot read.
+    /// Whether a setting is in use that the formats of lower levels lack.
     #[must_use]
     pub fn requires_level_6(&self) -> bool {
         match self {

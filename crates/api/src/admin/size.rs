@@ -27,8 +27,7 @@ impl Request {
         }
     }
 
-    /// Whether this request has settings that members of the previous release could neither take
-    /// nor change.
+    /// Whether this request has settings that need the larger limit.
     #[must_use]
     pub fn has_large_settings(&self) -> bool {
         Self::max_body_bytes(self.name()) == MAX_SETTINGS_BYTES

@@ -26,7 +26,7 @@ pub(super) async fn disable(home: &Home, yes: bool, output: Output) -> Result<An
                 false => say(warning + "\n"),
             }
         }
-        // The node may not run, or be of a release without this check.
+        // The node may not run, or may refuse the question.
         Ok(_) => {}
         Err(_) => say("Warning: the node has not said whether the cluster needs it\n"),
     }

@@ -152,7 +152,7 @@ impl Module for Jitsi {
         match event {
             Event::Authorized(session, claims) if site.has_participants_at(&claims.domain) => {
                 permissions::take_token(cx, &site.clone(), session, claims);
-                // An earlier release may have set the installation up.
+                // The installation may have been set up at a lower level.
                 rules::set_has_tokens(cx, true);
             }
             Event::Unavailable(session, None) => breakout::forget(cx, session),

@@ -143,7 +143,7 @@ impl Router {
                 ));
             }
         }
-        // The first build knows no level, and computes the digest without it.
+        // The digest of level 0 does not contain the level.
         if *level > Level::default() {
             digest.add(level);
         }

@@ -91,7 +91,7 @@ impl Router {
 
     /// The budget of each module that stores something of variable size, by its name.
     pub fn budgets(&self) -> Vec<(&'static str, Budget)> {
-        // Members of 0.4.0 accept the names of their budgets at every level, and no others.
+        // The names of the budgets of level 6 are valid at all lower levels too.
         let level = self.level.max(Level::FEDERATION);
         each_module!(M => (M::HAS_BUDGET && M::SINCE <= level).then(|| (M::NAME, self.budget_of::<M>())))
             .into_iter()

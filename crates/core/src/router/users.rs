@@ -94,7 +94,7 @@ pub(super) struct Users {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Checksums {
     pub(super) state: u64,
-    /// `state` as releases 0.1 and 0.2 compute it.
+    /// `state` as the levels below 5 compute it.
     pub(super) legacy: u64,
     pub(super) credentials: u64,
 }

@@ -151,7 +151,7 @@ impl<'a> Reader<'a> {
         (variable.origin != Origin::Undefined && !word.is_empty()).then_some(!is_off)
     }
 
-    /// A switch that earlier releases have ignored, so that no value of it may be refused.
+    /// A switch of which no value is refused, because existing setups may have any.
     pub(super) fn lenient_switch(&mut self, name: &'a str) -> Option<bool> {
         let value = self.peek(name);
         if self.is_set(name) {

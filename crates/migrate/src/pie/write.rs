@@ -96,7 +96,8 @@ impl<W: Write> Writer<W> {
                 let groups = details("group-details", room.group_details.take())?;
                 let retention = details("retention", room.retention.take())?;
                 let mut config = Element::new("config", EXTENSION);
-                // Earlier releases would reject a switch in the JSON, and so lose the whole room.
+                // Switches are attributes, because an unknown field in the JSON would lose the
+                // whole room.
                 for (name, value) in room.settings.switches() {
                     room.settings.set_switch(name, None);
                     if let Some(is_on) = value {

@@ -43,7 +43,6 @@ fn unrestricted() -> CryptoProvider {
 }
 
 /// Loads only the types of private keys that work everywhere. Browsers refuse P-521 and ML-DSA.
-/// The keys of domains are also replicated to members of earlier releases, which must load them.
 #[derive(Debug)]
 struct PortableKeys;
 

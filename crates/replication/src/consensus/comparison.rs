@@ -15,9 +15,8 @@
 //! | a voter differs, and no majority has either state yet | stops after [`UNDECIDED_TIMEOUT`], for as long as that is so |
 //! | otherwise | goes on |
 //!
-//! Only two values for the same entry are ever compared. A member that is away, is behind, computes
-//! another version of the digest, or is of a release that does not know the question, counts
-//! neither for a node nor against it.
+//! Only two values for the same entry are ever compared. A member that is away, is behind, or
+//! computes another version of the digest, counts neither for a node nor against it.
 
 mod samples;
 mod terms;
@@ -197,7 +196,7 @@ impl Consensus {
         let replies = join_all(others.into_iter().map(async |(id, member)| {
             let link = self.peers.link(id)?;
             let answer = link.request(rpc::COMPARE, vec![body.clone()], REPLY_TIMEOUT);
-            // Earlier releases give an empty answer.
+            // A member that has failed to answer counts as one that knows nothing.
             let answer = rpc::decode("comparison", &answer.await.ok()?).unwrap_or_default();
             let term_at = |index| samples.term_at(index);
             let relation = match Relation::of(question, digest.as_deref(), term_at, &answer) {

@@ -20,7 +20,7 @@ use super::types::{LogId, TypeConfig};
 /// The content of `divergence.json`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Record {
-    /// The node's id. An older release leaves the file behind when the node gets a new one.
+    /// The node's id. The file may be from a former one.
     pub(super) node: u64,
     /// The applied index at the last comparison that found nothing against the node.
     pub(super) intact: u64,

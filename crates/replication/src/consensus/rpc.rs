@@ -3,7 +3,7 @@
 //! Bodies are postcard. Only the payload of an entry stands raw beside its header: it is not copied
 //! into the body, and the receiver takes it as a slice of the frame.
 //!
-//! Earlier releases have used the kinds 8, 9 and 0x81.
+//! The kinds 8, 9 and 0x81 are reserved.
 
 use bytes::Bytes;
 use openraft::raft::AppendEntriesRequest;

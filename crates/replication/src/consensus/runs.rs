@@ -25,7 +25,7 @@ pub(super) struct Runs {
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Stored {
-    /// The node's id. An older release leaves the file behind when the node gets a new one.
+    /// The node's id. The file may be from a former one.
     node: u64,
     /// The random number of the process of each run.
     processes: BTreeMap<u64, u64>,

@@ -5,7 +5,7 @@
 //! them. A scrub costs in proportion to the whole state, so no user can cause it. A node scrubs:
 //!
 //! - When an administrator has erased data, or a step was skipped. Below level 6 the state does not
-//!   record who has erased a collection, so each such erasure counts, as in release 0.3.
+//!   record who has erased a collection, so each such erasure counts.
 //! - Once in each [`TURN_INTERVAL`], for whatever users have erased. The members take turns by the
 //!   wall clock, so a restart does not postpone it.
 //!

@@ -7,8 +7,7 @@ use super::connection::CallError;
 use crate::Error;
 use crate::index::{Range, RowPosition};
 
-/// The latest version of the tables. New ones have version 1, which the previous release can use,
-/// until they are upgraded.
+/// The latest version of the tables. New ones have version 1 until they are upgraded.
 pub(super) const VERSION: i32 = 2;
 
 /// `xmpp_store` has one row; its epoch is 0 while no cluster uses the database. An erasure is

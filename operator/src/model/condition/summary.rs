@@ -1,8 +1,7 @@
 //! Derives `Healthy`, `Reconciling` and `Stalled` from all other conditions.
 //!
 //! The last two follow kstatus. They exclude each other, since it obeys the first that it finds.
-//! They are absent unless true, since the plugin of earlier releases calls any false condition a
-//! fault.
+//! They are absent unless true.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 

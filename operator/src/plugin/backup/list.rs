@@ -69,7 +69,7 @@ pub(super) async fn execute(remote: &Remote<'_>) -> Result<u8, Failure> {
     fields.extend(is_known.then(|| ("backups".to_owned(), to_json(&backups))));
     fields.insert("unseen".to_owned(), to_json(&unseen));
 
-    // With the plugin's role, the command succeeds with only the Jobs, as in release 0.5.0.
+    // With the plugin's role, the command succeeds with only the Jobs.
     let mut answer = Answer::of(output, &fields, || text(&backups, &unseen, &jobs));
     answer.found = may_read && !unseen.is_empty();
     Ok(finish(&answer))

@@ -12,7 +12,7 @@ use crate::reconcile::{ReconcileContext, Reconciler, Result};
 
 /// Type of the condition.
 const KIND: &str = "JitsiProxyReady";
-/// The level of the first release whose proxies get the pull Secrets of the members.
+/// The level from which proxies get the pull Secrets of the members.
 const INHERITING_LEVEL: i32 = 9;
 
 impl Reconciler {

@@ -123,7 +123,7 @@ pub(super) fn oidc_of(request: &mut Request) -> Option<&mut Oidc> {
     }
 }
 
-/// Older members reject a client secret and scopes, and newer ones keep them if they are omitted.
+/// Lower levels lack a client secret and scopes. At higher ones, members keep omitted values.
 pub(super) fn fit_sign_on(
     at: &str,
     oidc: &mut Oidc,

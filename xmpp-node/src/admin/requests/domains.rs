@@ -20,8 +20,7 @@ use crate::node::adoption;
 /// The users of a domain that are removed at the same time.
 const MAX_REMOVALS_AT_ONCE: usize = 16;
 
-/// Completes the settings of the web client. Programs of earlier releases omit them, so only an
-/// empty value removes one.
+/// Completes the settings of the web client. An omitted one is kept, and an empty value removes it.
 pub(super) fn settle_web_client(new: Option<&mut Directory>, old: Option<&Directory>) {
     let Some(Directory::Oidc(new)) = new else {
         return;
@@ -97,7 +96,7 @@ pub(super) fn changed_domain(
     let has_file_tokens = from_file.is_some_and(|it| it.tokens.is_some());
     let keeps_tokens =
         keep.contains(&DomainPart::Tokens) || (new.tokens.is_none() && !has_file_tokens);
-    // Members of earlier releases cannot read such settings.
+    // The formats of lower levels have no such settings.
     let stays_with_file = from_file.is_some()
         && keep.contains(&DomainPart::Anonymous)
         && keeps_tokens

@@ -169,7 +169,6 @@ pub(super) fn resolve_targets(
                 })
         }
         ErasureTarget::OfflineMessages {} => Ok(Target::QueuedMessages),
-        // A member of the previous release could not decode it.
         ErasureTarget::RoomFiles {} => state
             .require_level(Level::COMPLETE_ERASURE)
             .map(|()| Target::RoomFiles),

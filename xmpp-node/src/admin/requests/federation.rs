@@ -62,7 +62,7 @@ pub(super) async fn show_federation(node: &Node) -> FederationState {
 }
 
 async fn federation_of(node: &Node, id: u64) -> Result<Option<FederationStatus>, String> {
-    // Below this level nothing federates, and a member may not know the request.
+    // Below this level nothing federates.
     if node.streams.applied.router().level() < Level::FEDERATION {
         return Ok(None);
     }

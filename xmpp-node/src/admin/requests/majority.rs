@@ -251,7 +251,7 @@ mod tests {
 
     /// The status of the leader `xmpp1`, with a letter for each of three members: `.` well, `h` its
     /// disk hangs, `s` a sync is under way, `n` not ready, `d` drains, `u` unreachable, `b`
-    /// behind, `o` of an older release.
+    /// behind, `o` without a report of its health.
     fn status(members: &str) -> NodeStatus {
         let mut status = sample(1);
         let health = |state: char| {

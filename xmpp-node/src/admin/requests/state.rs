@@ -150,7 +150,7 @@ impl Writer {
 
     /// Proposes a command, and waits for the router's decision.
     pub(super) async fn propose(&self, command: &Command<'_>) -> Result<(), ProposalError> {
-        // A member of an older release could not read the command in the log.
+        // The log may hold only what every release of this level can read.
         self.require_level(command.level())
             .map_err(ProposalError::Failed)?;
 

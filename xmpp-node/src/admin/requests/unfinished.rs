@@ -65,7 +65,6 @@ pub(super) async fn run_to_end(
     if !has_steps(state, &request) {
         return Box::pin(dispatch(node, state, request, caller)).await;
     }
-    // Members of earlier releases would show the records to the operator.
     if state.router().level() < Level::UNFINISHED_REQUESTS {
         return take_steps(node, state, request, caller).await;
     }

@@ -51,7 +51,6 @@ pub(super) async fn upload_command(
     let old_bucket = old.as_ref().and_then(|it| it.bucket.as_ref());
     let mut style = old_style.filter(|_| new.bucket.is_some());
     if let Some(bucket) = &mut new.bucket {
-        // A member of an older release cannot read settings with these fields.
         if bucket.prefix.is_some() || bucket.ca.is_some() {
             let allowed = state.require_level(Level::BUCKET_OPTIONS);
             allowed.map_err(|mut error| {
@@ -67,7 +66,7 @@ pub(super) async fn upload_command(
         }
     }
     let limits = limits_of(&new, level);
-    // The limits are compared too, because earlier releases had lower defaults for equal settings.
+    // The limits are compared too, because equal settings may be stored with other defaults.
     if old_limits == Some(limits) && old.as_ref() == Some(&new) {
         return Ok(None);
     }

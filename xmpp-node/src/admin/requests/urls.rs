@@ -1,4 +1,4 @@
-//! Refuses malformed HTTP URLs, except those that an earlier release has stored.
+//! Refuses malformed HTTP URLs, except those that are stored already.
 
 use xmpp_core::modules::{acme, invitations};
 use xmpp_node_api::admin::{AdminError, Request};

@@ -104,7 +104,7 @@ impl Person {
         sync(router, user, source, name, groups)
     }
 
-    /// What release 0.5.0 proposes. Its members would undo anything else.
+    /// The membership for a level that records no sources.
     fn whole_membership(&self, router: &Router, user: &Jid) -> Option<Membership> {
         let name = clean(&self.display_name, MAX_NAME_CHARS);
         let needs_name = !name.is_empty() && groups::everyone(router, user.domain()).is_some();

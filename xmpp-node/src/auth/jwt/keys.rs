@@ -105,7 +105,7 @@ impl Key {
     }
 }
 
-/// Whether a release without the curve P-521 cannot read these keys. It skips such a key in a set.
+/// Whether these keys are unusable without the curve P-521. A set needs only one other key.
 pub(crate) fn needs_p521(keys: &TokenKeys) -> bool {
     match keys {
         TokenKeys::Key(text) => {

@@ -1,8 +1,7 @@
 //! The certificate for the name of a Kubernetes Service, which no public CA issues.
 //!
 //! The operator puts `service.crt` and `service.key` beside the node's certificate. They have no
-//! configuration key: they come and go while the pod runs, and earlier releases reject unknown
-//! keys.
+//! configuration key, because they come and go while the pod runs.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

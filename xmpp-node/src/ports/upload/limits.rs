@@ -1,7 +1,7 @@
 //! The limits that follow from the upload settings.
 //!
-//! The state has the limits as numbers, and the settings as they were given in sealed form. If an
-//! earlier release has filled in other defaults, the leader replaces them.
+//! The state has the limits as numbers, and the settings as they were given in sealed form. If the
+//! numbers come from other defaults, the leader replaces them.
 
 use std::time::Duration;
 

@@ -37,7 +37,7 @@ pub(crate) struct Position {
     /// The backup has all records up to this one, and may have more.
     through: u64,
     records: Checksums,
-    /// Follows the other fields in the encoding, where release 0.4.0 ignores it.
+    /// Follows the other fields in the encoding, and may be missing.
     #[serde(skip)]
     last_row: Option<LastRow>,
 }

@@ -1,6 +1,6 @@
 //! Schedules [`xmpp_store::Database::index`] between the writes to a database.
 //!
-//! Below level 6 it never runs, so the previous release can still use the database. Queries are
+//! Below level 6 it never runs, because it upgrades the schema. Queries are
 //! correct without the index, so a failure only postpones the work.
 //!
 //! Bounds: indexing takes at most half of the time.

@@ -1,8 +1,8 @@
 //! Keeps other users of the machine out of the node's directory, whose log and snapshots have
 //! messages in clear.
 //!
-//! The process writes with a umask of 077. Releases before 0.2.0 did not, so the node corrects the
-//! permissions of existing files at each start.
+//! The process writes with a umask of 077. Existing files may be open to others, so the node
+//! corrects their permissions at each start.
 
 use std::fs::{self, Permissions};
 use std::io;

@@ -280,7 +280,7 @@ impl DirectoryOptions {
             given.oidc_clear_groups_without_claim,
         );
         if let Some(id) = &given.oidc_client_id {
-            // Members of earlier releases reject the field, even if it is empty.
+            // An empty ID removes the present one.
             oidc.client_id = (!id.is_empty() || oidc.client_id.is_some()).then(|| id.clone());
         }
         if let Some(file) = &given.oidc_client_secret_file {
@@ -295,7 +295,7 @@ impl DirectoryOptions {
             oidc.scopes = None;
         }
         if let Some(claim) = &given.oidc_id_claim {
-            // Members of earlier releases can read only the default.
+            // The default is omitted, because any other value needs level 6.
             oidc.id_claim = (claim != "sub").then(|| claim.clone());
         }
         if !given.oidc_require_claim.is_empty() {

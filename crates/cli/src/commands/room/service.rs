@@ -261,7 +261,7 @@ impl Rules {
         let mut defaults = if keeps("defaults") {
             fields(&before.defaults)
         } else {
-            // A node keeps this setting if a request omits it, and an older node does not know it.
+            // A node keeps this setting if a request omits it.
             fields(&RoomSettings {
                 archived: before.defaults.archived.map(|_| true),
                 ..RoomSettings::default()

@@ -283,7 +283,7 @@ mod tests {
     use super::*;
     use crate::router::checksum;
 
-    /// A node with inline items, as release 0.5.0 hashes it.
+    /// A node with inline items, as level 7 hashes it.
     struct Released<'a>(&'a Node);
 
     impl ChecksumInput for Released<'_> {

@@ -5,7 +5,7 @@
 
 use crate::router::Level;
 
-/// The text to send at this level, for a text of release 0.3.0.
+/// The text to send at this level, for a text of level 5.
 pub(in crate::modules) fn shown(level: Level, text: &'static str) -> &'static str {
     if level < Level::PEP_WORDING {
         return text;

@@ -21,7 +21,7 @@ use crate::router::{Added, Effects, Level, Router};
 /// For each era that has ended, a [running time](clock::running_time) after its last row.
 pub(super) type Ends = Added<{ Level::ERAS.0 }, Vec<u64>>;
 
-/// As [`time_of_day`], for decisions that members of earlier releases must share.
+/// As [`time_of_day`], for decisions that must not change at lower levels.
 pub(in crate::modules) fn time_of_day_at(level: Level, id_time: u64) -> u64 {
     match level >= Level::ERAS && id_time / ERA <= LAST_ERA {
         true => time_of_day(id_time),

@@ -8,8 +8,7 @@ use crate::finding::{Finding, Severity};
 use crate::fix::Fix;
 use crate::status::divergence::replacement;
 
-/// Finds different states at the same index. Members of earlier releases do not find that
-/// themselves.
+/// Finds different states at the same index. Members compare theirs only from time to time.
 pub(super) fn differences(all: &[&NodeStatus]) -> Vec<Finding> {
     let found = by_cluster(all).into_iter().flat_map(|mut nodes| {
         nodes.retain(|node| node.divergence.is_none());

@@ -59,7 +59,7 @@ impl Samples {
         let file = dir.join(TERMS);
         let text = fs::read(&file).unwrap_or_default();
         let kept = serde_json::from_slice::<(u64, Terms)>(&text).ok();
-        // An older release leaves the file behind when the node gets a new id.
+        // The file may be from a former id of this node.
         let own = kept.filter(|(node, _)| *node == applied.run().node);
         let state = State {
             terms: own.map(|(_, terms)| terms).unwrap_or_default(),

@@ -150,7 +150,7 @@ mod tests {
             (Some("a"), None, Some((6, 1)), Relation::Unknown),
             // This node does not know that entry's term.
             (Some("a"), None, Some((2, 2)), Relation::Unknown),
-            // A member of an earlier release.
+            // A member that has failed to answer.
             (Some("a"), None, None, Relation::Unknown),
         ] {
             let answer = Answer {

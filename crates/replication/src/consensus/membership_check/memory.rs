@@ -174,7 +174,7 @@ mod tests {
 
     #[test]
     fn an_honest_start_and_a_running_member_are_not_outdated() {
-        // Run 3 is forgotten, and an older release names no process.
+        // Run 3 is forgotten, and a stored report may name no process.
         let before = [(3, 7), (4, 0), (4, 8), (5, 9)].map(|(run, it)| Some(report(run, it, 100)));
         for known in before.into_iter().chain([None]) {
             for logged in [None, Some((4, 700)), Some((5, 3))] {

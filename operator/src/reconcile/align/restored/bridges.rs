@@ -20,7 +20,7 @@ pub(super) struct Adopted {
 
 /// *Writes.* Reads the secrets for the holders of the names, and ends those that were replaced.
 pub(super) async fn adopt(ctx: &ReconcileContext<'_>, leader: &NodeStatus) -> Result<Adopted> {
-    // Backups before release 0.6.0 name no holders.
+    // Backups from below level 8 name no holders.
     let mut holders: Holders = ctx.noted(BRIDGES).unwrap_or_default();
     for listed in &ctx.cluster.spec.bridges {
         holders.add_of_spec(&listed.name);

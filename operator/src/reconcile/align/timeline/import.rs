@@ -33,7 +33,7 @@ impl Reconciler {
             stored: stored_mark.is_some().then_some(stored),
             now: ctx.now,
         };
-        // Operators before 0.4.0 wrote records without a mark.
+        // Records may exist without a mark.
         let knows_nothing = users.is_none() && !local.contains_key(DOMAINS.key());
 
         let (reason, note) = match (read::<Mark>(local, TIMELINE.key()), &stored_mark) {

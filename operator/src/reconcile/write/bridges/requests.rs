@@ -79,7 +79,6 @@ impl Setting for Requests<'_> {
 async fn send(run: &mut Run<'_>, request: &Request, pass: &mut Pass) -> Result<()> {
     let name = bridge_of(request);
 
-    // Older members do not know this request.
     if matches!(request, Request::SetGateway { .. })
         && let Err(problem) = run.require_level("spec.bridges[].gateway", Level::GATEWAYS)
     {

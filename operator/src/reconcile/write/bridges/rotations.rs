@@ -25,7 +25,7 @@ struct Rotation {
 
 impl Rotations {
     /// The rotations that the record or the status has. Only the status has one that has just
-    /// begun, or that an earlier release began.
+    /// begun, or whose record is missing.
     pub(super) fn known(ctx: &ReconcileContext<'_>) -> Self {
         let mut known: Self = ctx.noted(NOTE).unwrap_or_default();
         for bridge in ctx.resource.status.iter().flat_map(|it| &it.bridges) {

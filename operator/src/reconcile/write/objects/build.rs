@@ -150,7 +150,7 @@ impl Reconciler {
 /// Why a new URL in `spec.clients.token` is refused. The leader checks the URLs in requests, but
 /// these reach the members in their configuration files.
 ///
-/// Earlier releases accepted malformed URLs, and such a cluster must go on being reconciled.
+/// A cluster that has a malformed URL in force must go on being reconciled.
 fn malformed_key_url(ctx: &ReconcileContext<'_>) -> Option<String> {
     let token = ctx.cluster.spec.token()?;
     let names = &ctx.cluster.names;

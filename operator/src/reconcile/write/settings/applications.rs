@@ -189,7 +189,7 @@ impl Applications {
 
         let restored = restored_tokens(run, secret).await?;
         let entry = Entry::after(self.record.get(name), &credentials, restored, run.ctx.now);
-        // Tokens have IDs since the release that followed the applications.
+        // Members that support no higher level have no IDs of tokens.
         let supported = run.leader.level.as_ref().map(|it| Level(it.supported));
         let has_ids = supported > Some(Level::APPLICATIONS);
 

@@ -260,7 +260,7 @@ fn room_change(
     }
     let mut changes: Vec<(String, Affiliation)> = Vec::new();
     for (typed, wanted) in affiliations {
-        // An entry that an earlier release took without normalising it can still be removed.
+        // An entry that is stored without being normalised can still be removed.
         let is_listed = room.is_some_and(|room| room.affiliations.contains_key(typed));
         let address = match is_listed && *wanted == AffiliationName::None {
             true => typed.clone(),

@@ -202,7 +202,7 @@ fn needs_level(ctx: &ReconcileContext<'_>, jitsi: &Jitsi) -> Option<Problem> {
     level.require(&field, Level::JITSI_RULES).err()
 }
 
-/// A chart that an earlier operator has accepted must not wait for the level.
+/// A chart that is in force must not wait for the level.
 fn defer_options(ctx: &ReconcileContext<'_>, asked: &JitsiSpec, entry: &mut Desired) {
     if let Some(leader) = ctx.started_leader()
         && let Some(Request::SetJitsi(jitsi)) = &mut entry.request

@@ -4,8 +4,7 @@
 //! one of its groups. The node follows these links itself, because the server's rule for that
 //! (`LDAP_MATCHING_RULE_IN_CHAIN`) is slow in large domains and omits primary groups.
 //!
-//! Active Directory is detected from the root DSE. That needs no setting, so release 0.3.0 can
-//! still read the stored settings.
+//! Active Directory is detected from the root DSE, so it needs no setting.
 //!
 //! Bounds: [`MAX_ANCESTORS`] groups of one user are followed, and [`MAX_ENTRIES`] values of an
 //! attribute are read.
