@@ -1,4 +1,4 @@
-"""What an administrator gets who sets no option: after an upgrade from 0.7.0, and in a restored copy.
+"""What an administrator gets who sets no option: when the level rises from 9, and in a restored copy.
 
 test_access.py checks the defaults of new rooms, publish-subscribe nodes and passwords.
 """
@@ -21,7 +21,9 @@ from meeting import DOMAIN as JITSI
 from meeting import MUC as CONFERENCES
 from meeting import Party, Refused, admin, installation
 from receivers import receiving
+from recorded import start_at_level
 from release_0_3 import ChatCluster
+from release_0_7 import Level9Cluster
 from test_jitsi_tokens import SECRET, token
 from uploads import Web, person
 
@@ -30,7 +32,7 @@ from chat.rooms import MUC, configure, enter, say  # isort: skip
 
 
 class Upgraded(ChatCluster):
-    """Release 0.7.0 has made each thing with its defaults. Then this build has raised the level."""
+    """Each thing was made with the defaults of level 9. Then the level has risen."""
 
     def client(self, name: str) -> Client:
         return Client(self.site(self.nodes[0]), f"{name}@{DOMAIN}")
@@ -47,27 +49,22 @@ class Upgraded(ChatCluster):
 
     def prepare(self) -> None:
         host = self.nodes[0]
-        self.form()
+        start_at_level(Level9Cluster, self)
         host.printed("chat enable --upload-url https://%s:%d" % host.websocket)
         host.printed("room serve")
         for name in "ann", "bob", "eve":
             self.add_user(name)
 
+        # Level 9 does not record that a room is open on purpose.
         for line in f"board --member bob@{DOMAIN}", f"lounge --member bob@{DOMAIN}", "sales", "audit", "ops":
-            host.printed(f"room add {line}")
+            host.printed(f"room add {line} --members-only=false")
         host.printed("group add sales --member bob --room sales")
         host.printed("group add empty --room audit")
-        options = {"shop": "--scopes rooms", "alerts": "--post-to ops", "early": "--post-to later"}
+        options = {"shop": "--scopes rooms --private-rooms=false", "alerts": "--post-to ops", "early": "--post-to later"}
         self.tokens = {name: host.xmpp("app", "add", name, *it.split())["token"] for name, it in options.items()}
         self.file = self.upload()
 
     def upgrade(self) -> None:
-        self.binaries = binaries()
-        for host in self.nodes:
-            host.binaries = binaries()
-            host.restart()
-            self.settled()
-
         # A temporary room lasts only while somebody is in it.
         self.ann, family = self.client("ann"), f"family@{ROOMS}"
         enter(self.ann, family, "ann")
@@ -84,7 +81,7 @@ class Upgraded(ChatCluster):
 
 @pytest.fixture(scope="module")
 def upgraded() -> Iterator[Upgraded]:
-    with Upgraded.configured(last_release()) as cluster:
+    with Upgraded.configured(binaries()) as cluster:
         cluster.prepare()
         cluster.upgrade()
         yield cluster

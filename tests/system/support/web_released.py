@@ -1,69 +1,94 @@
-"""The node of release 0.7.0 with its web client, a patched Converse.js, and the way from there to this build."""
+"""The recorded page of release 0.7.0, a patched Converse.js, with a node of this build.
 
-import gzip
-import os
-import shutil
-from collections.abc import Iterator
+Until the upgrade, the browser gets that page in place of the node's own. So it stores what the browsers of that release have stored.
+"""
+
+import html
+import json
+import re
+from collections.abc import Awaitable, Callable, Iterable, Iterator
+from contextlib import AbstractAsyncContextManager
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import pytest
-from playwright.async_api import Locator, Page, expect
+from playwright.async_api import BrowserContext, Locator, Page, Route, expect
 
 import foreign
-from conftest import binaries
-from installation import last_release
+from recorded import DATA, unpack
 from test_invitations import Site
-from web_chat import DOMAIN, PASSWORD, found_company
+from web_chat import DOMAIN, PASSWORD, Colleague, colleagues, found_company
 
+#: The version of Converse.js, which is also the folder of its files.
 CONVERSE = "14.0.0"
-CIPHER = "libomemo.esm.min.js", "curve25519_compiled.wasm"
-
-
-def released_files(choice: str) -> Path:
-    """The files that 0.7.0 installs with `XMPP_WEB_CLIENT=choice`. Its own modules are compiled into its node."""
-    package = foreign.npm(foreign.INTEROP / "bots/converse") / "node_modules/converse.js/dist"
-
-    def make(place: Path) -> None:
-        shutil.copytree(package, place / CONVERSE, ignore=shutil.ignore_patterns("*.map", *(() if choice == "omemo" else CIPHER)))
-        for name in "converse.min.js", "converse.min.css", "emoji.json":
-            (place / CONVERSE / f"{name}.gz").write_bytes(gzip.compress((package / name).read_bytes()))
-        (place / "VERSION").write_text(CONVERSE)
-
-    return foreign.made(f"web-client-0.7.0-{choice}", [], make)
 
 
 class Upgradable(Site):
-    """One node that begins with the programs and the files of 0.7.0."""
+    """One node, whose users get the page of 0.7.0 at first."""
 
-    def __init__(self, directory: Path, offset: int, choice: str) -> None:
+    def __init__(self, directory: Path, offset: int, has_omemo: bool) -> None:
         super().__init__(directory, offset)
-        self.choice, self.files_of_client = choice, directory / "client"
-        self.xmpp = last_release() / "xmpp"
-        self.install(released_files(choice))
+        self.has_omemo, self.is_upgraded = has_omemo, False
 
-    def install(self, files: Path) -> None:
-        """A running node serves them at once."""
-        self.files_of_client.unlink(missing_ok=True)
-        self.files_of_client.symlink_to(files)
-
-    def restart_with(self, programs: Path) -> None:
-        self.do(1, "disable")
-        self.xmpp = programs / "xmpp"
-        self.do(1, "enable")
+        self.old_files = directory / "page"
+        self.old_files.mkdir()
+        unpack(DATA / "5f41567/page.tar.xz", self.old_files)
+        (self.old_files / CONVERSE).symlink_to(foreign.npm(foreign.INTEROP / "bots/converse") / "node_modules/converse.js/dist")
 
     def upgrade(self) -> None:
-        """The level stays, as it does until the administrator raises it."""
-        self.install(foreign.web_client(self.choice))
-        self.restart_with(binaries())
+        """Open tabs lose their connection, as they do in an upgrade."""
+        self.do(1, "disable")
+        self.is_upgraded = True
+        self.do(1, "enable")
+
+    def colleagues(self, hosts: Iterable[str] = ()) -> AbstractAsyncContextManager[Callable[..., Awaitable[Colleague]]]:
+        """As `web_chat.colleagues`, with browsers that get the old page."""
+        answer = self.answer
+
+        class OldColleague(Colleague):
+            def __init__(self, name: str, base: str, hosts: set[str], launch: Callable[[], Awaitable[BrowserContext]]) -> None:
+                async def launch_with_route() -> BrowserContext:
+                    context = await launch()
+                    # A page that comes from no address counts as public, and needs this to reach the node on the loopback interface.
+                    await context.grant_permissions(["local-network-access"])
+                    await context.route("**/chat/**", answer)
+                    return context
+
+                super().__init__(name, base, hosts, launch_with_route)
+
+        return colleagues(self, hosts=hosts, kind=OldColleague)
+
+    async def answer(self, route: Route) -> None:
+        name = urlsplit(route.request.url).path.removeprefix("/chat/")
+        if self.is_upgraded:
+            await route.continue_()
+        elif not name:
+            await route.fulfill(content_type="text/html", body=self.old_page())
+        elif (self.old_files / name).is_file():
+            await route.fulfill(path=self.old_files / name)
+        else:
+            await route.fulfill(status=404)
+
+    def old_page(self) -> str:
+        """The recorded page, with the settings of this node."""
+
+        def adapted(found: re.Match[str]) -> str:
+            settings = json.loads(html.unescape(found[0])) | {"omemo": self.has_omemo}
+            if self.do(1, "domain", "show", DOMAIN).get("directory"):
+                settings["login"]["kind"] = "directory"
+            return html.escape(json.dumps(settings))
+
+        return re.sub(r'(?<=data-settings=")[^"]+', adapted, (self.old_files / "index.html").read_text())
 
 
 @pytest.fixture
 def released(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, port_offset: int, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[Upgradable]:
-    """One node of 0.7.0, after `found_company`. The indirect parameter "omemo" installs that too."""
-    site = Upgradable(tmp_path_factory.mktemp("released"), port_offset, getattr(request, "param", "yes"))
-    monkeypatch.setenv("XMPP_WEB_CLIENT_DIR", os.fspath(site.files_of_client))
+    """One node, after `found_company`. The indirect parameter "omemo" installs that too."""
+    choice = getattr(request, "param", "yes")
+    monkeypatch.setenv("XMPP_WEB_CLIENT_DIR", str(foreign.web_client(choice)))
+    site = Upgradable(tmp_path_factory.mktemp("released"), port_offset, has_omemo=choice == "omemo")
     try:
         site.do(1, "init", DOMAIN, "--upload-url", "https://{}:{}".format(*site.at(1, 5443)))
         found_company(site)

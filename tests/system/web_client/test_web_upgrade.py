@@ -11,7 +11,7 @@ from playwright.async_api import expect
 from directories import password
 from test_web_login import browsers, using_ldap
 from web_apps import App, bodies
-from web_chat import ANN, DELETED, DOMAIN, NAMES, PASSWORD, TIMEOUT, ROOMS, Colleague, add_room, colleagues
+from web_chat import ANN, DELETED, DOMAIN, NAMES, PASSWORD, TIMEOUT, ROOMS, Colleague, add_room
 from web_network import Network
 from web_released import OldTab, Upgradable, released
 
@@ -97,7 +97,7 @@ async def logs_out_and_leaves_nothing(ann: Colleague) -> None:
 async def test_a_profile_of_the_old_page_keeps_its_login_keys_and_texts(released: Upgradable) -> None:
     room = add_room(released, "Board")
 
-    async with Network([released.at(1, 5443)]) as network, colleagues(released, hosts=["127.0.0.1"]) as colleague:
+    async with Network([released.at(1, 5443)]) as network, released.colleagues(hosts=["127.0.0.1"]) as colleague:
         cyd, _ = await with_keys(colleague, "cyd")
         await cyd.close()
         ann, old_ann = await with_keys(colleague, "ann", base=network.url)
@@ -175,7 +175,7 @@ async def test_a_new_tab_replaces_an_old_one_that_has_the_same_keys(released: Up
     secrets = {name: password(name) if login == "token" else PASSWORD for name in NAMES}
 
     with using_ldap(released, free_ports + 10) if login == "token" else nullcontext():
-        async with colleagues(released) as colleague:
+        async with released.colleagues() as colleague:
             (ann, old_ann), (bob, old_bob) = [await with_keys(colleague, it, secrets[it]) for it in ("ann", "bob")]
             await old_ann.open_chat(NAMES["bob"])
             await old_bob.open_chat(NAMES["ann"])
@@ -209,7 +209,7 @@ async def test_a_new_tab_replaces_an_old_one_that_has_the_same_keys(released: Up
 
 async def test_a_token_serves_an_old_and_a_new_tab_until_either_logs_out(released: Upgradable, free_ports: int) -> None:
     with using_ldap(released, free_ports + 10):
-        async with colleagues(released) as colleague:
+        async with released.colleagues() as colleague:
             ann = await colleague("ann", log_in=False)
             old = await OldTab(ann.page).log_in("ann", password("ann"))
             await old.open_chat("General")
@@ -233,9 +233,12 @@ async def test_a_token_serves_an_old_and_a_new_tab_until_either_logs_out(release
 
 
 async def test_a_tab_that_does_not_stay_logged_in_keeps_its_login_and_texts_over_the_reload(released: Upgradable) -> None:
-    async with colleagues(released) as colleague:
+    async with released.colleagues() as colleague:
         ann = await colleague("ann", log_in=False)
-        await talk_without_archives(released, await OldTab(ann.page).log_in("ann", stays=False))
+        old = await OldTab(ann.page).log_in("ann", stays=False)
+        # The old page misses a room that is added before the node knows its capabilities.
+        await ann.has_sent('id="caps ')
+        await talk_without_archives(released, old)
         released.upgrade()
 
         await ann.page.reload()
