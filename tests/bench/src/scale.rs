@@ -216,9 +216,7 @@ async fn snapshot_and_start(server: &Server, lab: &Lab) -> Result<Figures> {
     )
     .await?
     .1?;
-    // Releases before 0.4.0 lack this metric.
-    let pause = lab.metric(node, "xmpp_raft_snapshot_pause_seconds").await;
-    let pause = pause.ok().map(|it| (Figure::SnapshotPauseMs, it * 1000.0));
+    let pause = lab.metric(node, "xmpp_raft_snapshot_pause_seconds").await?;
     server.kill(node).await;
     // The file was created, written, synced and renamed; the renaming is the last change of its
     // inode.
@@ -239,10 +237,9 @@ async fn snapshot_and_start(server: &Server, lab: &Lab) -> Result<Figures> {
             Figure::SnapshotMs,
             milliseconds(renamed.duration_since(file.created()?)?),
         ),
+        (Figure::SnapshotPauseMs, pause * 1000.0),
     ]
-    .into_iter()
-    .chain(pause)
-    .collect())
+    .into())
 }
 
 /// Everything that can grow, as the command line names it.

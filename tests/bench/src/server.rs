@@ -110,8 +110,6 @@ impl Server {
         let upload = Upload {
             url: format!("https://{DOMAIN}"),
             daily_bytes: Some(4 << 30),
-            // Earlier releases need a number.
-            days: 30,
             ..Upload::default()
         };
         let chat = Request::SetChat(Box::new(Chat {

@@ -86,8 +86,6 @@ impl Scene {
         let lab = Lab::of_build(binary, 3, Vec::new(), |_| ()).await?;
         let upload = Upload {
             url: format!("https://{DOMAIN}"),
-            // Earlier releases need a number.
-            days: 30,
             ..Upload::default()
         };
         let chat = Request::SetChat(Box::new(Chat {

@@ -11,13 +11,10 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use tokio::time::sleep;
-use xmpp_admin::connection::ClientError;
 use xmpp_node_api::admin::transfer::{
     Contact, Import, Message, PepItem, PepNode, Record, RecordData, RoomData, ScramKeys, UserData,
 };
-use xmpp_node_api::admin::{
-    AffiliationName, Chat, ErrorCode, LimitChange, Request, RoomSettings, Secret, call,
-};
+use xmpp_node_api::admin::{AffiliationName, Chat, Request, RoomSettings, Secret, call};
 use xmpp_node_api::time::Timestamp;
 use xmpp_rules::size::Size;
 use xmpp_tests::crowd::user;
@@ -85,19 +82,7 @@ pub(crate) async fn restore_history(lab: &Lab, company: &Company) -> Result<()> 
 async fn set_size(lab: &Lab, people: u32) -> Result<()> {
     let client = lab.cluster.client(healthy(lab).await?);
     let expected_users = (people > Size::DEFAULT_USERS).then_some(people);
-    match client.request(call::SetSize { expected_users }).await {
-        // Releases before 0.4.0 need higher budgets instead.
-        Err(ClientError::Refused(error)) if error.code == ErrorCode::UnknownRequest => {
-            let budget = Some((64 << 20).max(64 * 1024 * u64::from(people)));
-            let budgets = ["roster", "pep", "muc"].map(|it| (it.to_owned(), budget));
-            let limits = LimitChange {
-                budgets: budgets.into(),
-                ..LimitChange::default()
-            };
-            client.request(call::SetLimits(limits)).await?
-        }
-        answer => answer?,
-    };
+    client.request(call::SetSize { expected_users }).await?;
     Ok(())
 }
 
@@ -111,14 +96,6 @@ pub(crate) async fn force_snapshot(lab: &Lab, company: &Company) -> Result<()> {
     let files = lab.cluster.sites().iter().map(|it| it.dir.join(SCRUBBED));
     let read = |file| Some((fs::read(&file).ok()?, file));
     let scrubbed: Vec<(Vec<u8>, PathBuf)> = files.filter_map(read).collect();
-    if scrubbed.is_empty() {
-        // Releases before 0.4.0 take a snapshot only if the user had data in the store.
-        send(lab, Erased::LeftOut, extra..extra + 1, 1, |it| {
-            let archive = RecordData::Archive(messages(company.archive(it)));
-            owned_by(&address(it), vec![archive])
-        })
-        .await?;
-    }
     let leader = healthy(lab).await?;
     let applied = lab.metric(leader, "xmpp_raft_applied_index").await?;
     let name = user(extra);
@@ -156,7 +133,7 @@ pub(crate) async fn healthy(lab: &Lab) -> Result<usize> {
     Ok(lab.cluster.whole(SLOW).await?)
 }
 
-/// What an import does with messages that were cleared. Earlier releases reject `Included`.
+/// What an import does with messages that were cleared.
 #[derive(Clone, Copy, PartialEq)]
 enum Erased {
     LeftOut,
@@ -299,8 +276,7 @@ fn owned_by(owner: &str, all: Vec<RecordData>) -> Vec<Record> {
 
 /// The timeout of steps whose duration grows with the company.
 const SLOW: Duration = Duration::from_secs(600);
-/// In this file, a node records that it has purged its log. Releases before 0.4.0 have no such
-/// file.
+/// In this file, a node records that it has purged its log.
 const SCRUBBED: &str = "snapshots/scrubbed.json";
 const RETRY: Duration = Duration::from_secs(120);
 /// People between two lines of progress.
