@@ -26,7 +26,7 @@ use crate::crd::MemoryDefaults;
 use crate::keyring::Cas;
 use crate::model::cluster::Cluster;
 
-pub use self::config::{BRIDGES_CA, CLIENTS_CA, TRUSTED_CA, files_before_override};
+pub use self::config::{BRIDGES_CA, CLIENTS_CA, TRUSTED_CA};
 pub use self::integrations::{Integration, integrations};
 pub use self::network::jobs_policy;
 pub use self::outgoing::Destinations;

@@ -21,9 +21,9 @@ use std::process::Command;
 use anyhow::{Context as _, Result, ensure};
 
 /// The commit of the previous release, the only one whose programs the tests run.
-const PREVIOUS: &str = "5f41567";
+const PREVIOUS: &str = "3b86bc4";
 /// The level of a cluster that it has begun.
-const PREVIOUS_LEVEL: u64 = 9;
+const PREVIOUS_LEVEL: u64 = 10;
 
 /// The files of a release, which is named by its commit.
 fn released(commit: &str) -> PathBuf {

@@ -27,7 +27,7 @@ use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::compatibility;
 use xmpp_node_api::admin::{AdminError, Call, ErrorCode, Payload, Request, Response, Runs, call};
 use xmpp_node_api::status::NodeStatus;
-use xmpp_node_api::version::{self, TooOld};
+use xmpp_node_api::version::TooOld;
 
 use xmpp_net::tls::unchecked_name;
 
@@ -60,8 +60,8 @@ pub struct AdminClient {
     endpoint: Endpoint,
     /// See [`Self::with_watchdog`].
     has_watchdog: bool,
-    /// See [`Self::with_release_check`]. It has the node's version once the node has passed.
-    release_check: Option<Arc<OnceCell<Option<String>>>>,
+    /// See [`Self::with_release_check`]. It is set once the node has passed.
+    release_check: Option<Arc<OnceCell<()>>>,
     /// See [`Self::with_current_reads`].
     has_current_reads: bool,
 }
@@ -116,21 +116,16 @@ impl AdminClient {
         self.ask(request).await
     }
 
-    /// The version of the node, if [the check](Self::with_release_check) has learned it.
-    pub fn release(&self) -> Option<&str> {
-        self.release_check.as_ref()?.get()?.as_deref()
-    }
-
-    async fn check_release(&self) -> Result<Option<String>, ClientError> {
+    async fn check_release(&self) -> Result<(), ClientError> {
         let status = match self.ask(&Request::Status {}).await {
             Ok(Response::Status(status)) => status,
             Err(unreachable @ ClientError::Unreachable { .. }) => return Err(unreachable),
             // A halted node has no status, but takes the requests that repair it.
-            Ok(_) | Err(_) => return Ok(None),
+            Ok(_) | Err(_) => return Ok(()),
         };
 
         match TooOld::of(&status.name, &status.version) {
-            None => Ok(Some(status.version)),
+            None => Ok(()),
             Some(too_old) => {
                 let fix = format!(
                     "{}; until then, use the `xmpp` of the node's release",
@@ -367,7 +362,6 @@ pub enum ClientError {
 fn post(name: &str, body: Vec<u8>) -> hyper::http::Result<hyper::Request<Full<Bytes>>> {
     hyper::Request::post(format!("/v1/{name}"))
         .header(HOST, "xmpp-node")
-        .header(VERSION_HEADER, version::NUMBER)
         .header(CONTENT_TYPE, "application/json")
         .body(Full::new(body.into()))
 }
@@ -386,9 +380,6 @@ async fn connect(
 
 /// The longest time that a node takes for a request. After it the node answers with an error.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// Members of 0.7.0 leave newer fields out of their answers unless a request has this header.
-const VERSION_HEADER: &str = "xmpp-api-version";
 
 /// The longest time for a connection and its handshake.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);

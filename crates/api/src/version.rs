@@ -28,7 +28,7 @@ pub struct Release {
 
 impl Release {
     /// The previous release. No older one works together with this build.
-    pub const PREVIOUS: Self = Self::new(0, 7, 0);
+    pub const PREVIOUS: Self = Self::new(0, 8, 0);
 
     /// The release `major.minor.patch`.
     #[must_use]
@@ -125,10 +125,10 @@ mod tests {
             assert_eq!(TooOld::of("xmpp1", version), None, "{version}");
         }
 
-        let too_old = TooOld::of("xmpp1", "0.6.11 (617a120)").expect("too old");
+        let too_old = TooOld::of("xmpp1", "0.7.11 (5f41567)").expect("too old");
         assert_eq!(
             too_old.to_string(),
-            format!("xmpp1 runs release 0.6.11, but {NUMBER} works only with {previous} or later")
+            format!("xmpp1 runs release 0.7.11, but {NUMBER} works only with {previous} or later")
         );
     }
 }

@@ -2,7 +2,7 @@
 
 use xmpp_admin::connection::{AdminClient, ClientError};
 use xmpp_admin::progress::say;
-use xmpp_node_api::admin::{Consequences, ErrorCode, Request, Response, RoomAccess, call};
+use xmpp_node_api::admin::{Consequences, Request, Response, RoomAccess, call};
 
 use crate::terminal::inline;
 
@@ -13,12 +13,6 @@ pub(crate) async fn change(
 ) -> Result<Response, ClientError> {
     let response = client.call(request).await?;
     report(&response.consequences());
-
-    if request.preview().is_some() && client.release().is_some_and(|it| it.starts_with("0.7.")) {
-        say(
-            "Note: this member has release 0.7, which has no previews, and omits most warnings and who gains or loses a room\n",
-        );
-    }
     Ok(response)
 }
 
@@ -44,12 +38,7 @@ pub(crate) async fn preview(
     let Some(preview) = request.preview() else {
         return Ok(String::new());
     };
-    let consequences = match client.request(preview).await {
-        Err(ClientError::Refused(error)) if error.code == ErrorCode::UnknownRequest => {
-            return Ok(". This member is too old for a preview".to_owned());
-        }
-        answer => answer?,
-    };
+    let consequences = client.request(preview).await?;
 
     let warnings = consequences
         .warnings

@@ -82,11 +82,7 @@ async fn welcome(cluster: &Cluster) -> Result<String, DemoError> {
         Response::Status(status) => status.web_apps.and_then(|it| it.client),
         _ => None,
     };
-    let Some(client) = client else {
-        return Ok("not available, because the nodes run an earlier release".to_owned());
-    };
-
-    let url = client.version.and(client.url);
+    let url = client.and_then(|it| it.version.and(it.url));
     let requests = [
         Request::CreateRoom {
             name: "general".to_owned(),

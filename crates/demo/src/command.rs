@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
@@ -68,15 +67,6 @@ impl DemoCommand {
         };
         let mut plan = Plan::new(directory.path().to_owned(), binary);
         plan.port_offset = self.port_offset;
-        if upgrade_to.is_some() {
-            // The first release refuses keys that it does not know.
-            plan.tune = Arc::new(|config| {
-                if let Some(clients) = &mut config.clients {
-                    clients.websocket_listen = None;
-                    clients.anonymous = false;
-                }
-            });
-        }
         view.say(&format!("writing files to {}", directory.path().display()));
         let options = Options {
             plan,

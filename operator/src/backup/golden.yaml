@@ -591,7 +591,7 @@ spec:
               value: /etc/xmpp/public-ca/ca.crt
             - name: XMPP_BACKUP_CA_KEY
               value: /etc/xmpp/public-ca/ca.key
-            image: xmpp-node:0.8.0
+            image: xmpp-node:0.9.0
             imagePullPolicy: IfNotPresent
             name: xmpp
             resources:
@@ -741,7 +741,7 @@ spec:
               fieldPath: metadata.namespace
         - name: XMPP_RESTORE_BY_OPERATOR
           value: "true"
-        image: xmpp-node:0.8.0
+        image: xmpp-node:0.9.0
         imagePullPolicy: IfNotPresent
         name: xmpp
         resources:

@@ -61,33 +61,6 @@ fn files(cluster: &Cluster, trusted_cas: Option<&str>) -> anyhow::Result<StringM
     Ok(files)
 }
 
-/// The members' files with this hash, if the spec had them before `spec.config` got one key or all.
-pub fn files_before_override(
-    cluster: &Cluster,
-    trusted_cas: Option<&str>,
-    desired: &str,
-) -> Option<StringMap> {
-    let all = cluster.spec.config.as_ref()?;
-    let mut candidates = vec![None];
-    for (section, content) in all {
-        for key in content.as_object().into_iter().flat_map(|it| it.keys()) {
-            let mut rest = all.clone();
-            rest.get_mut(section)?.as_object_mut()?.remove(key);
-            rest.retain(|_, it| it.as_object().is_none_or(|keys| !keys.is_empty()));
-            candidates.push(Some(rest));
-        }
-    }
-
-    let mut former = cluster.clone();
-    let mut found = candidates.into_iter().find_map(|config| {
-        former.spec.config = config;
-        let built = files(&former, trusted_cas).ok();
-        built.filter(|it| hash(&to_json(it)) == desired)
-    })?;
-    found.remove(TRUSTED_CA);
-    Some(found)
-}
-
 /// The keys that must be left out, because a node treats even a default value in its file as the
 /// owner's choice.
 fn unset_keys(cluster: &Cluster) -> Vec<(&'static str, &'static str)> {

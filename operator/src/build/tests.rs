@@ -34,7 +34,7 @@ pub(crate) fn cluster(which: &str) -> Cluster {
     resource.metadata.uid = Some("11111111-2222-3333-4444-555555555555".to_owned());
     resource.metadata.generation = Some(1);
     let settings = Settings {
-        image: "xmpp-node:0.8.0".to_owned(),
+        image: "xmpp-node:0.9.0".to_owned(),
         zone: "cluster.local".to_owned(),
         namespace: "xmpp-operator".to_owned(),
         assigns_users: false,

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 /// The releases whose schemas are known, the newest first.
-pub const RELEASES: [&str; 4] = ["0.7.0", "0.6.0", "0.5.0", "0.4.0"];
+pub const RELEASES: [&str; 5] = ["0.8.0", "0.7.0", "0.6.0", "0.5.0", "0.4.0"];
 
 /// The forms that a release accepts, by the path of their field.
 pub struct Schema(BTreeMap<&'static str, Vec<&'static str>>);

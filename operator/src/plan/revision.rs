@@ -55,7 +55,7 @@ pub struct Revision {
     pub files: BTreeMap<String, String>,
     /// The hash of the trusted CAs with which its pods have started.
     pub trusted_cas: Option<String>,
-    /// The revision's own files are lost, because an earlier operator has overwritten them.
+    /// The revision's own files are lost, because they were replaced before it was recorded.
     pub has_later_files: bool,
 }
 

@@ -111,15 +111,15 @@ mod tests {
                 spec(json!({ "bridges": [{}, { "next": 1 }] })),
                 "cannot read spec.bridges[1].next",
             ),
-            (json!({ "status": { "level": 9 } }), ""),
+            (json!({ "status": { "level": 10 } }), ""),
             (
-                json!({ "status": { "level": 10 } }),
-                "does not support level 10",
+                json!({ "status": { "level": 11 } }),
+                "does not support level 11",
             ),
         ] {
             resource["metadata"] = json!({ "name": "x" });
             let resource = serde_json::from_value(resource).expect("an object");
-            let found = findings("XmppCluster", &resource, "0.7.0");
+            let found = findings("XmppCluster", &resource, "0.8.0");
             assert_eq!(found.len(), usize::from(!expected.is_empty()), "{found:?}");
             assert!(
                 found.iter().all(|it| it.what.ends_with(expected)),

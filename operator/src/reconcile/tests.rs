@@ -110,7 +110,7 @@ impl World {
             server,
             reconciler: Reconciler::new(access, metrics, Dns::default(), UpdateLock::default()),
             resource,
-            image: "xmpp-node:0.8.0",
+            image: "xmpp-node:0.9.0",
         }
     }
 

@@ -9,7 +9,7 @@ from strict import LABELS
 
 CHART = ROOT / "charts/xmpp-operator"
 #: The previous release, which is also the tag of its images, and its level.
-PREVIOUS, PREVIOUS_LEVEL = "0.7.0", 9
+PREVIOUS, PREVIOUS_LEVEL = "0.8.0", 10
 WAIT = ["--wait", "--timeout", "60s"]
 
 

@@ -165,7 +165,7 @@ def test_an_upgrade_waits_for_approval_and_keeps_all_chat_data(bed: Bed, operato
         check_chat_data(cluster, pod, url)
     assert identity(cluster) == before
 
-    # The unchanged manifest has the new defaults now, and has scheduled no further erasure.
+    # The unchanged manifest keeps its defaults, and has scheduled no further erasure.
     assert cluster.xmpp("chat", "show")["upload"]["days"] == 0
     assert [it["application"]["private_rooms"] for it in cluster.xmpp("app", "list")] == [True]
     assert [it["target"] for it in cluster.xmpp("erasure", "list")] == [{"user": {"name": "tybalt"}}]

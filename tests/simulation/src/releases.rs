@@ -94,5 +94,5 @@ fn obstacle(world: &World, host: usize) -> Option<&'static str> {
     node(world, host).readiness().err()
 }
 
-const VERSION_TOO_OLD: &str = "0.6.0 (617a120)";
+const VERSION_TOO_OLD: &str = "0.7.0 (5f41567)";
 const TIMEOUT_MS: u64 = 20_000;

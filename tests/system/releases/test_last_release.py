@@ -16,7 +16,7 @@ READING = [
     "domain list", "user list", "user show ann", "user invitation list", "room list", "room show lounge", "room service list",
     "jitsi status", "jitsi conferences", "federation show", "federation links", "acme status", "abuse top", "erasure list", "store usage",
     "app list", "app show hook1", "app show alerts1", "app show strict1", "group list", "group show staff1", "room review", "pubsub list",
-    "pubsub show news1", "domain show closed1.test", "store check",
+    "pubsub show news1", "domain show closed1.test", "store check", "user show host1", "app show eraser1",
 ]
 #: Each reads settings and writes them back with the same values. The command beside it shows those settings.
 REWRITING = {
@@ -29,6 +29,9 @@ REWRITING = {
     "room set lounge --persistent": "room show lounge",
     "room set office1 --private": "room show office1",
     "room set notices1 --private": "room show notices1",
+    "room set stage1 --read-only": "room show stage1",
+    "domain set claims1.test --passwords": "domain list",
+    "app set eraser1 --scopes rooms,erase": "app show eraser1",
     "app set shop1 --domains shop.test": "app show shop1",
     "app set desk1 --scopes rooms": "app show desk1",
     "group set staff1 --add-room office1": "group show staff1",

@@ -24,19 +24,14 @@ OMITTED = {
         user revoke-device, user test-push, acme retry, reload, announce, store check""",
     "they create, repair or end a cluster or a member": """
         init, invite, join, reset, restore, demo, cluster initialize, cluster join, cluster level raise, cluster reach, cluster recover,
-        cluster remove, cluster skip, cluster transfer-leader, backup clear-database""",
+        cluster remove, cluster skip, cluster take-over, cluster transfer-leader, backup clear-database""",
 }
 
 #: Keys whose values may be reworded, or differ between two runs of one build.
 VOLATILE = {"message", "created", "since", "at", "bytes", "used", "cursor", "last", "memory_bytes", "next_attempt", "delivered"}
 
 #: Keys whose values differ from those of the release on purpose, each with the reason.
-INTENDED = {
-    "/chat show/expire_offline": "offline messages expire with the archive by default",
-    "/chat show/missing": "the advice for a missing web client says that it must be of the member's release",
-    "/app list/application/private_rooms": "the rooms of applications are private by default",
-    "/callbridge list --reveal/secrets/generation": "setting the present password again uses up no generation",
-}
+INTENDED: dict[str, str] = {}
 
 FILES = {
     "password": "correct horse",

@@ -19,7 +19,7 @@ import pytest
 from harness import Cluster, Node, wait_until
 
 WAYS = "upgrade the cluster release by release, or stop all members and upgrade them together"
-TOO_OLD, PREVIOUS = "0.6.0 (617a120)", "0.7.0 (5f41567)"
+TOO_OLD, PREVIOUS = "0.7.0 (5f41567)", "0.8.0 (3b86bc4)"
 
 
 @contextmanager
@@ -72,7 +72,7 @@ def test_xmpp_asks_a_node_that_is_too_old_only_for_its_status(node: Node, tmp_pa
     with reporting(node, tmp_path / "old.sock", TOO_OLD) as requests:
         done = xmpp(node, tmp_path / "old.sock", line)
 
-    assert done.returncode == 1 and "xmpp1 runs release 0.6.0" in done.stderr and WAYS in done.stderr, done
+    assert done.returncode == 1 and "xmpp1 runs release 0.7.0" in done.stderr and WAYS in done.stderr, done
     assert set(requests) == {"status"}
 
 
@@ -82,7 +82,7 @@ def test_xmpp_manages_a_node_of_the_previous_release(node: Node, tmp_path: Path)
         changed = xmpp(node, tmp_path / "old.sock", "group add Staff")
 
     assert (done.returncode, done.stderr) == (0, ""), done
-    assert changed.returncode == 0 and "has no previews" in changed.stderr, changed
+    assert changed.returncode == 0, changed
 
 
 def test_status_and_backup_work_with_a_node_that_is_too_old(node: Node, tmp_path: Path) -> None:

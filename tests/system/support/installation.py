@@ -13,10 +13,9 @@ from pathlib import Path
 from typing import Any, Self
 
 from harness import CEILING, DOMAIN, wait_until
-from node import HEADERS
 
 #: The commit of the last release.
-LAST_RELEASE = "5f41567"
+LAST_RELEASE = "3b86bc4"
 
 
 def last_release() -> Path:
@@ -70,7 +69,7 @@ class Installation:
             connection.sock = socket.socket(socket.AF_UNIX)
             connection.sock.settimeout(CEILING)
             connection.sock.connect(str(self.directory / "admin.sock"))
-            connection.request("POST", f"/v1/{request}", json.dumps(fields), HEADERS)
+            connection.request("POST", f"/v1/{request}", json.dumps(fields))
             return json.load(connection.getresponse())
 
     def configuration(self) -> dict[str, Any]:

@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from cluster import Cluster
 
 DOMAIN = "example.test"
-#: Without this header, a node of release 0.7.0 omits the newer fields of its answers.
-HEADERS = {"Xmpp-Api-Version": "0.8.0"}
 Json = dict[str, Any] | list[Any] | None
 
 
@@ -181,7 +179,7 @@ class Node(Host):
             connection.sock.connect(str(self.socket))
             # A node refuses an unknown request, and closes the connection, without waiting for the body.
             with suppress(BrokenPipeError):
-                connection.request("POST", f"/v1/{request}", json.dumps(fields), HEADERS)
+                connection.request("POST", f"/v1/{request}", json.dumps(fields))
             answer = connection.getresponse()
             return answer.status, json.load(answer)
 

@@ -20,6 +20,7 @@ from release_0_4 import Level6Cluster
 from release_0_5 import Level7Cluster
 from release_0_6 import Level8Cluster
 from release_0_7 import Level9Cluster
+from release_0_8 import Level10Cluster
 
 from chat.rooms import configure, enter, say  # isort: skip
 
@@ -38,7 +39,7 @@ class Level4Cluster(Level0Cluster):
     version, commit, level = "0.2.0", "bd8e0ee", 4
 
 
-RELEASES = [Level0Cluster, Level4Cluster, ChatCluster, Level6Cluster, Level7Cluster, Level8Cluster, Level9Cluster]
+RELEASES = [Level0Cluster, Level4Cluster, ChatCluster, Level6Cluster, Level7Cluster, Level8Cluster, Level9Cluster, Level10Cluster]
 
 
 def assert_kept(released: object, now: object, path: str = "") -> None:

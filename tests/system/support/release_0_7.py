@@ -151,8 +151,8 @@ class Level9Cluster(Level8Cluster):
     def seen(self, host: Node, file: str) -> dict[str, object]:
         # A restore begins each grace period again, which changes their order.
         pending = sorted((it["target"] for it in host.ask("list_erasures", {})), key=str)
-        # Level 10 schedules this, because rooms have a retention.
-        if host.status()["level"]["current"] > self.level:
+        # The rise to level 10 schedules this, because rooms have a retention.
+        if self.level < 10 <= host.status()["level"]["current"]:
             pending.remove({"room_files": {}})
         found = super().seen(host, file) | {"erasures": pending}
         # Whether the node has tried to reach an issuer yet depends on timing.

@@ -3,7 +3,6 @@
 //! type too.
 
 mod changes;
-mod header;
 mod schemas;
 
 use anyhow::{Context as _, Result, ensure};

@@ -45,7 +45,7 @@ fn members_of_two_releases_decide_alike_until_all_are_upgraded() -> Result<()> {
         Ok(())
     })?;
     site.traffic(&second, &third, "cb2")?;
-    let old_ones = ["xmpp1 runs 0.7.0", "xmpp3 runs 0.7.0"];
+    let old_ones = ["xmpp1 runs 0.8.0", "xmpp3 runs 0.8.0"];
     second.refuses("cluster level raise --yes", &old_ones)?;
 
     // One member is upgraded, and goes back.
@@ -72,7 +72,7 @@ fn members_of_two_releases_decide_alike_until_all_are_upgraded() -> Result<()> {
     let fourth = site.start(4, &old)?;
     let join = format!("cluster join {}", first.peer());
     let level = format!("cluster has level {newest}");
-    let reasons = ["xmpp4 runs 0.7.0", &level];
+    let reasons = ["xmpp4 runs 0.8.0", &level];
     fourth.refuses(&join, &reasons)?;
     second.stop()?;
     second = site.start(2, new)?;

@@ -14,9 +14,8 @@ use hyper_util::rt::TokioIo;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use xmpp_node_api::admin::compatibility;
-use xmpp_node_api::version;
 
-use super::{AdminClient, ClientError, MAX_ANSWER_BYTES, VERSION_HEADER, innermost};
+use super::{AdminClient, ClientError, MAX_ANSWER_BYTES, innermost};
 
 /// The longest wait for the next piece, and for an answer.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(75);
@@ -107,7 +106,6 @@ impl AdminClient {
         let (mut sender, connection) = handshake.map_err(|error| self.unreachable(&error))?;
         let request = hyper::Request::post(path)
             .header(HOST, "xmpp-node")
-            .header(VERSION_HEADER, version::NUMBER)
             .body(body)
             .map_err(|error| self.unreachable(&error))?;
         let exchange = async {

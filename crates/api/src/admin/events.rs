@@ -9,8 +9,8 @@ use serde_with::skip_serializing_none;
 use super::Secret;
 use crate::time::Timestamp;
 
-/// The types of events in release 0.5.
-pub const EVENT_TYPES: [&str; 10] = [
+/// The types of events.
+pub const EVENT_TYPES: [&str; 21] = [
     "message.created",
     "message.missed",
     "user.created",
@@ -21,9 +21,6 @@ pub const EVENT_TYPES: [&str; 10] = [
     "room.ended",
     "room.joined",
     "room.left",
-];
-/// The types that later releases have added.
-pub(super) const ADDED_EVENT_TYPES: [&str; 11] = [
     "message.deleted",
     "message.read",
     "member.added",

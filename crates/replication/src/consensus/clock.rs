@@ -78,7 +78,6 @@ impl Consensus {
         View {
             id: self.local.id,
             voters,
-            all_tell: router.level() >= Level::CONFIRMED_TIME,
             confirmed: clock::state(&router)
                 .confirmed
                 .unwrap_or_else(|| journal(&router).last_time()),

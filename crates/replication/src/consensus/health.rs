@@ -187,7 +187,6 @@ impl Consensus {
         };
         let query = serde_json::to_vec(&query).unwrap_or_default();
 
-        let mut has_answered = false;
         let report = async {
             // An examination may wait for two syncs: the one under way, and its own.
             let time_limit = 2 * self.hangs_after();
@@ -196,10 +195,7 @@ impl Consensus {
                 .request(HEALTH, vec![question.into(), query.into()], time_limit)
                 .await
             {
-                Ok(answer) if answer.len() <= MAX_BYTES => {
-                    has_answered = true;
-                    serde_json::from_slice(&answer).ok()
-                }
+                Ok(answer) if answer.len() <= MAX_BYTES => serde_json::from_slice(&answer).ok(),
                 // Only a decision needs an answer. For a status, the link tells whether the member
                 // is there.
                 Ok(_) | Err(_) => (question == EXAMINE).then(|| Report {
@@ -213,10 +209,9 @@ impl Consensus {
         };
         let report = report.await;
 
-        let time = report.as_ref().and_then(|it| it.time);
-        match has_answered {
-            true => self.clocks.lock().note(id, time, Instant::now()),
-            false => self.clocks.lock().forget(id),
+        match report.as_ref().and_then(|it| it.time) {
+            Some(time) => self.clocks.lock().note(id, time, Instant::now()),
+            None => self.clocks.lock().forget(id),
         }
 
         if let Some(latency) = report.as_ref().and_then(|it| it.latency) {

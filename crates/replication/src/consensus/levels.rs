@@ -381,8 +381,8 @@ mod tests {
         assert_eq!(build(0, 1).incompatibility("xmpp4", Level(0)), None);
         assert_eq!(build(1, 3).incompatibility("xmpp4", Level(1)), None);
 
-        let too_old = Build::new("0.6.0", Level(8)).incompatibility("xmpp4", Level(8));
-        assert!(too_old.is_some_and(|it| it.contains("xmpp4 runs release 0.6.0")));
+        let too_old = Build::new("0.7.0", Level(9)).incompatibility("xmpp4", Level(9));
+        assert!(too_old.is_some_and(|it| it.contains("xmpp4 runs release 0.7.0")));
 
         for (build, level, words) in [
             (

@@ -717,7 +717,7 @@ spec:
           value: /var/lib/xmpp/node
         - name: XMPP_MANAGED_BY
           value: XmppCluster calls/xmpp
-        image: xmpp-node:0.8.0
+        image: xmpp-node:0.9.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 6

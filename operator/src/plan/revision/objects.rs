@@ -1,10 +1,9 @@
 //! Reads revisions from the StatefulSet and from the ConfigMap of the configuration, and writes
 //! them there.
 //!
-//! [`Revisions`] are a key of that ConfigMap. So they change together with the files, and an
-//! operator that does not know them removes them before they can become outdated.
+//! [`Revisions`] are a key of that ConfigMap. So they change together with the files.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -92,8 +91,8 @@ impl Revisions {
         let error = &rollout.failure.as_ref()?.message;
         if working.has_later_files {
             return Some(format!(
-                "the update has failed, and the previous operator has overwritten the former \
-                 configuration: {error}. Correct or revert the edit before another pod restarts"
+                "the update has failed, and the former configuration is lost: {error}. \
+                 Correct or revert the edit before another pod restarts"
             ));
         }
 
@@ -140,31 +139,22 @@ impl Revision {
         )
     }
 
-    /// A former revision, of which only Kubernetes' ControllerRevision is left. `find_files` gets
-    /// the hash of its configuration if that is not the one of this revision.
+    /// A former revision, of which only Kubernetes' ControllerRevision is left.
     #[must_use]
-    pub fn with_template_of(
-        &self,
-        controller_revision: &Object,
-        find_files: impl FnOnce(&str) -> Option<BTreeMap<String, String>>,
-    ) -> Self {
+    pub fn with_template_of(&self, controller_revision: &Object) -> Self {
         let data = &controller_revision.dynamic().data["data"];
         let mut template = without_nulls(&data["spec"]["template"]);
         template.as_object_mut().map(|it| it.remove("$patch"));
 
         let configuration = |it: &Value| it["metadata"]["annotations"][CONFIGURATION].clone();
-        let former = configuration(&template);
-        let files = match former == configuration(&self.template) {
-            true => Some(self.files.clone()),
-            false => former.as_str().and_then(find_files),
-        };
+        let has_later_files = configuration(&template) != configuration(&self.template);
         Self {
             built: hash(&template),
             asked: String::new(),
             label: Some(controller_revision.name().to_owned()),
             template,
-            has_later_files: files.is_none(),
-            files: files.unwrap_or_else(|| self.files.clone()),
+            has_later_files,
+            files: self.files.clone(),
             trusted_cas: self.trusted_cas.clone(),
         }
     }

@@ -80,7 +80,7 @@ impl World {
             config: Some(&self.config),
             revisions: &Revisions::default(),
             spec_was_seen: seen,
-            level: Some(10),
+            level: Some(11),
             releases: &Releases::default(),
         };
         let (objects, update) = build(cluster, Some(running), by).expect("built");
@@ -97,7 +97,7 @@ impl World {
 /// This cluster under an operator that was installed with another image.
 fn upgraded(cluster: &Cluster) -> Cluster {
     let mut after = cluster.clone();
-    after.settings.image = "xmpp-node:0.9.0".to_owned();
+    after.settings.image = "xmpp-node:0.10.0".to_owned();
     after
 }
 
@@ -132,7 +132,7 @@ fn a_new_operator_restarts_nothing_until_the_owner_lets_it() {
             let (update, replaced) = world.reconcile(&new, true, otherwise);
             assert!(!replaced, "unmarked: {unmarked}");
             let update = update.expect("it waits");
-            assert!(update.change.contains("xmpp-node:0.9.0"), "{update:?}");
+            assert!(update.change.contains("xmpp-node:0.10.0"), "{update:?}");
             new.annotations
                 .insert(UPDATE.to_owned(), "another".to_owned());
         }
@@ -140,7 +140,7 @@ fn a_new_operator_restarts_nothing_until_the_owner_lets_it() {
         let id = update.expect("it waits").id;
         new.annotations.insert(UPDATE.to_owned(), id);
         assert_eq!(world.reconcile(&new, true, otherwise), (None, true));
-        assert_eq!(image(world.set.pod_spec()), "xmpp-node:0.9.0");
+        assert_eq!(image(world.set.pod_spec()), "xmpp-node:0.10.0");
         new.annotations.clear();
         assert_eq!(
             world.reconcile(&new, true, otherwise),
@@ -172,7 +172,7 @@ fn what_the_owner_changes_takes_effect_at_once_and_brings_no_other_image() {
         let (update, replaced) = world.reconcile(&new, false, objects);
         assert!(replaced && update.is_some(), "unmarked: {unmarked}");
         let template = world.set.to_json()["spec"]["template"].clone();
-        assert_eq!(image(world.set.pod_spec()), "xmpp-node:0.8.0");
+        assert_eq!(image(world.set.pod_spec()), "xmpp-node:0.9.0");
         let limits = &template["spec"]["containers"][0]["resources"]["limits"];
         assert_eq!(limits["memory"], "3Gi");
         let (update, replaced) = world.reconcile(&new, true, objects);
@@ -238,11 +238,11 @@ fn the_hash_of_a_spec_lasts() {
 #[test]
 fn a_downgrade_needs_consent_whatever_the_policy_says() {
     let mut old = cluster("small");
-    old.settings.image = "xmpp-node:0.9.0".to_owned();
+    old.settings.image = "xmpp-node:0.10.0".to_owned();
     old.spec.update_policy = Some(UpdatePolicy::Automatic);
     let mut world = World::started(&old);
     let mut new = old.clone();
-    new.settings.image = "xmpp-node:0.8.9".to_owned();
+    new.settings.image = "xmpp-node:0.9.9".to_owned();
     let (update, replaced) = world.reconcile(&new, true, objects);
     let update = update.expect("it waits");
     assert!(!replaced && update.needs_consent && update.change.contains("downgrade"));
@@ -252,7 +252,7 @@ fn a_downgrade_needs_consent_whatever_the_policy_says() {
 
     let mut world = World::started(&old);
     let mut new = old;
-    new.settings.image = "xmpp-node:0.10.0".to_owned();
+    new.settings.image = "xmpp-node:0.11.0".to_owned();
     assert_eq!(
         world.reconcile(&new, true, objects),
         (None, true),
@@ -265,7 +265,7 @@ fn there_is_no_way_back_to_a_release_that_lacks_the_level() {
     let old = cluster("small");
     let mut world = World::started(&old);
     let mut new = old.clone();
-    new.settings.image = "xmpp-node:0.7.0".to_owned();
+    new.settings.image = "xmpp-node:0.8.0".to_owned();
     let (update, _) = world.reconcile(&new, true, objects);
     let update = update.expect("it waits");
     assert_eq!(update.waits, WaitsFor::Release);
@@ -277,33 +277,33 @@ fn there_is_no_way_back_to_a_release_that_lacks_the_level() {
 
     // The owner names it, and changes something else with it.
     let mut new = old;
-    new.spec.image = Some("other/xmpp-node:0.7.0".to_owned());
+    new.spec.image = Some("other/xmpp-node:0.8.0".to_owned());
     new.spec.resources = serde_json::from_value(json!({ "limits": { "memory": "3Gi" } })).ok();
     let (_, replaced) = world.reconcile(&new, false, objects);
     let template = world.set.pod_spec();
-    assert!(replaced && image(template) == "xmpp-node:0.8.0");
+    assert!(replaced && image(template) == "xmpp-node:0.9.0");
     let running = Running {
         set: &world.set,
         config: None,
         revisions: &Revisions::default(),
         spec_was_seen: true,
-        level: Some(10),
+        level: Some(11),
         releases: &Releases::default(),
     };
     let message = running.refuses(&new).expect("it is refused");
-    for word in ["spec.image", "0.7.0", "level 10", "xmpp-node:0.8.0"] {
+    for word in ["spec.image", "0.8.0", "level 11", "xmpp-node:0.9.0"] {
         assert!(message.contains(word), "{message}");
     }
     let at_level = |level| Running { level, ..running }.refuses(&new);
-    assert_eq!((at_level(Some(9)), at_level(None)), (None, None));
+    assert_eq!((at_level(Some(10)), at_level(None)), (None, None));
 
-    new.spec.image = Some("xmpp-node:0.6.0".to_owned());
-    let level = Some(8);
+    new.spec.image = Some("xmpp-node:0.7.0".to_owned());
+    let level = Some(9);
     let message = Running { level, ..running }.refuses(&new);
     assert!(
         message
             .expect("it is refused")
-            .contains("beyond release 0.7.0")
+            .contains("beyond release 0.8.0")
     );
 }
 

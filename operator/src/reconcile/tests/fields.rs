@@ -297,7 +297,7 @@ async fn check_part(first: usize) {
         for (place, needs) in &group.at {
             let mut world = World::new();
             world.image = if group.new_operator {
-                "xmpp-node:0.8.1"
+                "xmpp-node:0.9.1"
             } else {
                 rest.image
             };

@@ -61,8 +61,8 @@ groups:
       replicas: 3
   # Without this field, the members would keep their image until the owner consents.
   - at: {image: {}}
-    given: xmpp-node:0.8.0
-    rows: {"": "mirror.example.test/xmpp-node:0.8.0"}
+    given: xmpp-node:0.9.0
+    rows: {"": "mirror.example.test/xmpp-node:0.9.0"}
   - at: {"": {}}
     onlyTiming: true
     rows: {drainSeconds: 7}

@@ -76,11 +76,11 @@ async fn a_secret_of_a_bridge_that_cannot_be_created_holds_back_nothing() {
 #[tokio::test]
 async fn a_statefulset_that_was_deleted_comes_back_with_the_image_that_it_had() {
     let mut world = World::started().await;
-    world.image = "xmpp-node:0.9.0";
+    world.image = "xmpp-node:0.10.0";
     world.server.remove("statefulsets", "xmpp");
     for _ in 0..2 {
         world.reconcile().await;
-        assert_eq!(world.members_image(), "xmpp-node:0.8.0");
+        assert_eq!(world.members_image(), "xmpp-node:0.9.0");
         assert_eq!(world.condition("UpdateAvailable").1, "WaitsForOwner");
     }
 }
@@ -88,19 +88,19 @@ async fn a_statefulset_that_was_deleted_comes_back_with_the_image_that_it_had() 
 #[tokio::test]
 async fn a_record_that_was_deleted_is_no_consent_to_an_update() {
     let mut world = World::started().await;
-    world.image = "xmpp-node:0.9.0";
+    world.image = "xmpp-node:0.10.0";
     world.server.remove("configmaps", "xmpp-cluster");
     world.reconcile().await;
-    assert_eq!(world.members_image(), "xmpp-node:0.8.0");
+    assert_eq!(world.members_image(), "xmpp-node:0.9.0");
 }
 
 #[tokio::test]
 async fn the_level_counts_while_no_member_runs() {
     let mut world = World::started().await;
-    world.record("level", "10");
-    world.resource.spec.image = Some("xmpp-node:0.7.0".to_owned());
+    world.record("level", "11");
+    world.resource.spec.image = Some("xmpp-node:0.8.0".to_owned());
     world.reconcile().await;
-    assert_eq!(world.members_image(), "xmpp-node:0.8.0");
+    assert_eq!(world.members_image(), "xmpp-node:0.9.0");
     assert_eq!(world.condition("Reconciled").1, "ImageTooOld");
 }
 

@@ -53,6 +53,11 @@ const V0_7: Release = Release {
     level: 9,
     written: include_str!("upgrade/0.7.0.yaml"),
 };
+const V0_8: Release = Release {
+    image: "xmpp-node:0.8.0",
+    level: 10,
+    written: include_str!("upgrade/0.8.0.yaml"),
+};
 
 impl Release {
     fn version(self) -> &'static str {
@@ -167,7 +172,7 @@ impl Upgraded {
         });
         self.edit("configmaps", "xmpp-config", |it| {
             it["data"]["xmpp-0.toml"] = written.configuration.as_str().into();
-            // An earlier operator applies the ConfigMap without this key.
+            // This key describes the template that has just been replaced.
             let keys = it["data"].as_object_mut().expect("keys");
             keys.remove("revisions.json");
         });
@@ -245,6 +250,8 @@ async fn pods_stay_until_the_owner_approves_the_new_image_and_then_keep_their_re
         (V0_6, "jitsi", "127.88.63.7"),
         (V0_7, "bridges", "127.88.63.10"),
         (V0_7, "jitsi", "127.88.63.11"),
+        (V0_8, "bridges", "127.88.63.12"),
+        (V0_8, "jitsi", "127.88.63.13"),
     ] {
         let mut cluster = Upgraded::from(release, spec, ip).await;
         let before = cluster.resources();
@@ -264,9 +271,9 @@ async fn pods_stay_until_the_owner_approves_the_new_image_and_then_keep_their_re
 async fn with_the_same_image_even_automatic_updates_replace_no_pod() {
     for (release, spec, ip, reason) in [
         (V0_3, "jitsi", "127.88.0.86", "ReleaseTooOld"),
-        (V0_6, "bridges", "127.88.63.8", "ReleaseTooOld"),
-        (V0_7, "bridges", "127.88.63.4", "UpToDate"),
-        (V0_7, "jitsi", "127.88.63.5", "UpToDate"),
+        (V0_7, "bridges", "127.88.63.8", "ReleaseTooOld"),
+        (V0_8, "bridges", "127.88.63.4", "UpToDate"),
+        (V0_8, "jitsi", "127.88.63.5", "UpToDate"),
     ] {
         let mut cluster = Upgraded::from(release, spec, ip).await;
         cluster.world.image = release.image;
@@ -274,6 +281,28 @@ async fn with_the_same_image_even_automatic_updates_replace_no_pod() {
         cluster.settles().await;
         assert_eq!(cluster.world.condition("UpdateAvailable").1, reason);
     }
+}
+
+#[tokio::test]
+async fn without_stored_revisions_the_template_of_a_running_member_is_the_working_one() {
+    const MISTYPED: &str = "xmpp-node:mistyped";
+
+    let mut cluster = Upgraded::from(V0_8, "bridges", "127.88.63.14").await;
+    let former = json!({ "data": { "spec": { "template": cluster.written.template } } });
+    let server = &cluster.world.server;
+    server.put("controllerrevisions", "r1", former);
+    cluster.edit("statefulsets", "xmpp", |it| {
+        it["spec"]["template"]["spec"]["containers"][0]["image"] = MISTYPED.into();
+        it["status"]["updateRevision"] = "r2".into();
+    });
+    cluster.world.resource.spec.image = Some(MISTYPED.to_owned());
+    cluster.world.reconcile().await;
+
+    let files = cluster.world.server.get("configmaps", "xmpp-config")["data"].take();
+    let text = files["revisions.json"].as_str().expect("stored");
+    let stored: Value = serde_json::from_str(text).expect("JSON");
+    assert_eq!(stored["working"]["template"], cluster.written.template);
+    assert_eq!(stored["working"]["has_later_files"], false);
 }
 
 #[tokio::test]

@@ -10,7 +10,7 @@ use super::FIXED;
 use super::schemas::{Api, list, tag};
 
 /// The fields whose defaults have changed on purpose. The changelog has the upgrade step.
-const CHANGED_DEFAULTS: [&str; 1] = ["Upload.days"];
+const CHANGED_DEFAULTS: [&str; 0] = [];
 
 #[test]
 fn no_change_of_the_schemas_breaks_the_previous_release() -> Result<()> {

@@ -1,7 +1,6 @@
 //! Checks of event types, webhooks, and positions among events.
 
 use super::{count, field, first};
-use crate::admin::events::ADDED_EVENT_TYPES;
 use crate::admin::{EVENT_TYPES, MAX_EVENTS, MAX_WAIT_SECONDS, Secret, Webhook, WebhookFormat};
 use crate::config::ValidationError;
 use crate::url_text::UrlText;
@@ -14,7 +13,7 @@ pub(in crate::admin) fn settings(
     webhook: Option<&Webhook>,
 ) -> Option<ValidationError> {
     let unknown = events.iter().any(|it| !is_pattern(it)).then(|| {
-        let types = [&EVENT_TYPES[..], &ADDED_EVENT_TYPES].concat().join(", ");
+        let types = EVENT_TYPES.join(", ");
         ValidationError::new(
             "events",
             format!("must be among {types}, message.*, user.*, room.*, member.* and *"),
@@ -22,11 +21,7 @@ pub(in crate::admin) fn settings(
     });
 
     first([
-        count(
-            "events",
-            events.len(),
-            0..=EVENT_TYPES.len() + ADDED_EVENT_TYPES.len(),
-        ),
+        count("events", events.len(), 0..=EVENT_TYPES.len()),
         unknown,
         webhook.and_then(|it| validate_webhook(events, it)),
     ])
@@ -84,7 +79,6 @@ pub(in crate::admin) fn position(after: &str) -> Option<ValidationError> {
 
 fn is_pattern(pattern: &str) -> bool {
     EVENT_TYPES.contains(&pattern)
-        || ADDED_EVENT_TYPES.contains(&pattern)
         || ["*", "message.*", "user.*", "room.*", "member.*"].contains(&pattern)
 }
 

@@ -21,9 +21,7 @@ use xmpp_rules::limits::MAX_GROUP_MEMBERS;
 
 use super::renames::Spellings;
 use super::report::{Totals, kind_of};
-use super::skipped::{
-    Skipped, remove_group_details, remove_lifecycle, remove_room_extras, remove_switches,
-};
+use super::skipped::Skipped;
 use super::{pubsub, wording};
 use crate::Failure;
 
@@ -230,7 +228,7 @@ impl Maker {
         Ok(totals)
     }
 
-    fn take(&mut self, mut record: Record) {
+    fn take(&mut self, record: Record) {
         let pass = self.job.pass;
         let left_out = &mut self.totals.remarks.left_out;
         let is_of_service = !record.owner.contains('@');
@@ -244,17 +242,10 @@ impl Maker {
             return;
         }
 
-        if self.job.level < Level::ROOM_ARCHIVE_SWITCH {
-            remove_room_extras(&mut record, left_out);
-        }
-        if self.job.level < Level::CARRIED_RESTRICTIONS {
-            remove_lifecycle(&mut record, left_out);
-        }
-        remove_switches(&mut record, self.job.level, left_out);
-        if self.job.level < Level::GROUP_SOURCES {
-            remove_group_details(&mut record, left_out);
-        } else if let Some((first, _)) = self.head.first_mut() {
-            // Earlier levels would take a name without groups for the removal of the groups.
+        // Lower levels would take a name without groups for the removal of the groups.
+        if self.job.level >= Level::GROUP_SOURCES
+            && let Some((first, _)) = self.head.first_mut()
+        {
             complete_name(first, &record);
         }
         self.totals.found.count(&record.data);

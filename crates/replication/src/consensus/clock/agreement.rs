@@ -15,8 +15,8 @@ use xmpp_core::modules::clock::{Jump, Reading};
 /// What a node has learnt of the clocks. All times are milliseconds since 1970.
 #[derive(Debug, Clone, Default)]
 pub(in crate::consensus) struct Clocks {
-    /// The members that have answered the last question. Early releases tell no time.
-    told: BTreeMap<u64, Option<Sample>>,
+    /// The members that have answered the last question.
+    told: BTreeMap<u64, Sample>,
     agreed: Option<Sample>,
     jump: Option<Jump>,
     /// When the first entry began to wait for a time.
@@ -29,8 +29,6 @@ pub(in crate::consensus) struct Clocks {
 pub(super) struct View {
     pub(super) id: u64,
     pub(super) voters: BTreeSet<u64>,
-    /// Whether the level guarantees that all members tell their time.
-    pub(super) all_tell: bool,
     /// The confirmed time of the replicated state, or else that of its last row.
     pub(super) confirmed: u64,
     /// The time by its own clock.
@@ -50,8 +48,8 @@ impl Sample {
 
 impl Clocks {
     /// Notes the answer of a member.
-    pub(in crate::consensus) fn note(&mut self, id: u64, time: Option<u64>, now: Instant) {
-        self.told.insert(id, time.map(|it| Sample(it, now)));
+    pub(in crate::consensus) fn note(&mut self, id: u64, time: u64, now: Instant) {
+        self.told.insert(id, Sample(time, now));
     }
 
     /// Forgets a member that has not answered.
@@ -73,7 +71,7 @@ impl Clocks {
     pub(super) fn of(&self, id: u64, view: &View) -> Option<u64> {
         match id == view.id {
             true => Some(view.own),
-            false => self.told.get(&id)?.map(|it| it.at(view.now)),
+            false => self.told.get(&id).map(|it| it.at(view.now)),
         }
     }
 
@@ -146,10 +144,7 @@ impl Clocks {
     fn votes(&self, view: &View) -> (Vec<u64>, usize) {
         let mut times = Vec::from_iter(view.voters.iter().filter_map(|id| self.of(*id, view)));
         times.sort_unstable();
-
-        let abstains = |id: u64| !view.all_tell && matches!(self.told.get(&id), Some(None));
-        let voters = view.voters.iter().filter(|id| !abstains(**id)).count();
-        (times, voters / 2 + 1)
+        (times, view.voters.len() / 2 + 1)
     }
 }
 
@@ -178,7 +173,6 @@ mod tests {
         let view = View {
             id: 0,
             voters: (0..voters).collect(),
-            all_tell: true,
             confirmed: RIGHT,
             own: times[0],
             now: Instant::now(),
@@ -186,7 +180,7 @@ mod tests {
 
         let mut clocks = Clocks::default();
         for (id, time) in (1..).zip(&times[1..]) {
-            clocks.note(id, Some(*time), view.now);
+            clocks.note(id, *time, view.now);
         }
         (clocks, view)
     }
@@ -233,7 +227,7 @@ mod tests {
         assert_eq!(clocks.stamp(&view), None);
         assert!(clocks.may_be_ahead(AHEAD, &view));
 
-        clocks.note(1, Some(RIGHT), view.now);
+        clocks.note(1, RIGHT, view.now);
         assert_eq!(clocks.stamp(&view), Some(RIGHT));
         assert!(!clocks.may_be_ahead(RIGHT, &view));
 
@@ -254,7 +248,7 @@ mod tests {
             let mut check_twice = |other: Option<u64>, by_leader| {
                 [(); 2].map(|()| {
                     view.now += SETTLING_TIME;
-                    if other.is_some() {
+                    if let Some(other) = other {
                         clocks.note(1, other, view.now);
                     }
 
@@ -270,15 +264,5 @@ mod tests {
                 "{other:?}"
             );
         }
-    }
-
-    #[test]
-    fn members_of_releases_that_tell_no_time_abstain() {
-        let (mut clocks, mut view) = node(2, &[RIGHT]);
-        clocks.note(1, None, view.now);
-        assert!(!clocks.read(&view).is_agreed);
-
-        view.all_tell = false;
-        assert!(clocks.read(&view).is_agreed);
     }
 }

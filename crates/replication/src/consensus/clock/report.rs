@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use xmpp_base::{info, warn};
 use xmpp_core::modules::clock::{self, Jump, Reading};
+use xmpp_core::router::Level;
 use xmpp_node_api::status::{ClockStatus, ExpiryHold, HoldCause, MemberClock};
 use xmpp_node_api::time::Timestamp;
 
@@ -43,7 +44,7 @@ impl Warnings {
                 "the clock has jumped by more than a day, or the cluster was down for that long; \
                  no data is erased by age for 24 hours. If the time is wrong, correct it before then"
             );
-            if !consensus.clock_view().all_tell {
+            if consensus.applied.router().level() < Level::CONFIRMED_TIME {
                 warn!("until the cluster's level rises, that can also delay pushes and timeouts");
             }
         }

@@ -26,7 +26,7 @@ impl Upgraded {
     /// Gives the members an image whose tag names no release.
     fn hide_release(&mut self) {
         self.written.template["spec"]["containers"][0]["image"] = "xmpp-node:mine".into();
-        self.put_written(V0_6);
+        self.put_written(V0_7);
     }
 }
 
@@ -62,7 +62,7 @@ async fn an_edit_of_the_pods_waits_while_certificates_and_settings_do_not() {
 
 #[tokio::test]
 async fn members_stop_before_their_configuration_changes_and_start_together() {
-    let mut cluster = Upgraded::from(V0_6, "bridges", "127.88.111.2").await;
+    let mut cluster = Upgraded::from(V0_7, "bridges", "127.88.111.2").await;
     cluster.hide_release();
     // Neither the policy nor an image in the spec approves an outage.
     let fields = json!({ "updatePolicy": "Automatic", "image": IMAGE });
@@ -113,7 +113,7 @@ async fn a_withdrawn_approval_starts_the_old_members_again() {
 
 #[tokio::test]
 async fn members_that_do_not_run_keep_their_configuration_too() {
-    let mut cluster = Upgraded::from(V0_6, "bridges", "127.88.111.4").await;
+    let mut cluster = Upgraded::from(V0_7, "bridges", "127.88.111.4").await;
     cluster.hide_release();
     requests(&mut cluster.world, &json!({ "hibernated": true })).await;
     cluster.world.server.remove("pods", "xmpp-0");
@@ -148,7 +148,7 @@ async fn an_intermediate_release_changes_only_the_image() {
     assert_eq!(cluster.world.condition("Reconciled").1, "ImageTooOld");
     cluster.assert_unchanged();
 
-    for release in [V0_6, V0_7] {
+    for release in [V0_6, V0_7, V0_8] {
         requests(&mut cluster.world, &json!({ "image": release.image })).await;
         cluster.written.template["spec"]["containers"][0]["image"] = release.image.into();
         cluster.assert_unchanged();
@@ -168,8 +168,8 @@ async fn an_intermediate_release_changes_only_the_image() {
 
 #[tokio::test]
 async fn a_rolling_update_that_has_begun_goes_on_only_to_an_intermediate_release() {
-    for (image, replicas, ip) in [(V0_7.image, 1, "127.88.111.6"), (IMAGE, 0, "127.88.111.7")] {
-        let mut cluster = Upgraded::from(V0_6, "bridges", ip).await;
+    for (image, replicas, ip) in [(V0_8.image, 1, "127.88.111.6"), (IMAGE, 0, "127.88.111.7")] {
+        let mut cluster = Upgraded::from(V0_7, "bridges", ip).await;
         cluster.edit("statefulsets", "xmpp", |it| {
             it["spec"]["template"]["spec"]["containers"][0]["image"] = image.into();
             it["status"]["updateRevision"] = "r2".into();
@@ -181,7 +181,7 @@ async fn a_rolling_update_that_has_begun_goes_on_only_to_an_intermediate_release
 
 #[tokio::test]
 async fn a_member_whose_claim_was_deleted_is_not_stopped() {
-    let mut cluster = Upgraded::from(V0_6, "bridges", "127.88.111.8").await;
+    let mut cluster = Upgraded::from(V0_7, "bridges", "127.88.111.8").await;
     cluster.settles().await;
     let metadata = json!({ "labels": {}, "deletionTimestamp": Timestamp::now() });
     let claim = json!({ "metadata": metadata });
@@ -219,7 +219,7 @@ async fn a_restored_copy_starts_only_after_the_update() {
 #[tokio::test]
 async fn no_cluster_is_created_with_such_members() {
     let mut world = World::new();
-    requests(&mut world, &json!({ "image": V0_6.image })).await;
+    requests(&mut world, &json!({ "image": V0_7.image })).await;
     assert_eq!(world.condition("Reconciled").1, "ImageTooOld");
     assert!(world.server.get("statefulsets", "xmpp").is_null());
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
 use crate::api::{ApiError, Object};
-use crate::build::{TRUSTED_CA, files_before_override, pod_of};
+use crate::build::pod_of;
 use crate::members::view::View;
 use crate::model::Record;
 use crate::model::cluster::Cluster;
@@ -19,7 +19,7 @@ const END_POLL_INTERVAL: Duration = Duration::from_millis(100);
 const END_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Reconciler {
-    /// *Reads.* The stored revisions. If there are none, as after an earlier operator, they are
+    /// *Reads.* The stored revisions. If there are none, they are
     /// derived from the members that run.
     pub(in crate::reconcile) async fn find_revisions(
         &self,
@@ -60,8 +60,7 @@ impl Reconciler {
             .find("ControllerRevision", namespace, label)
             .await;
         if let Some(former) = done.note(former.map_err(ReconcileError::Api))?.flatten() {
-            let files = |hash: &str| files_before_override(cluster, config.text(TRUSTED_CA), hash);
-            revisions.working = Some(present.with_template_of(&former, files));
+            revisions.working = Some(present.with_template_of(&former));
             revisions.rollout = Some(Rollout::new(present, jiff::Timestamp::now().as_second()));
         }
         Ok(revisions)
