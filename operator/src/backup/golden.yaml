@@ -24,7 +24,7 @@ spec:
   jobTemplate:
     metadata:
       annotations:
-        xmppcluster.dev/job-revision: 8d0c32527c61ecfc5abb959ec81343dd
+        xmppcluster.dev/job-revision: 1bba6ff4a2d7842219c22cc4b714f078
       labels:
         app.kubernetes.io/component: backup
         app.kubernetes.io/instance: xmpp
@@ -204,7 +204,7 @@ spec:
   jobTemplate:
     metadata:
       annotations:
-        xmppcluster.dev/job-revision: 1aeddff4e72e0f91f8ac424ebe5fb5f4
+        xmppcluster.dev/job-revision: f60203b88dbb1d75c494c3343c38b751
       labels:
         app.kubernetes.io/component: verify
         app.kubernetes.io/instance: xmpp
@@ -349,7 +349,7 @@ metadata:
     app.kubernetes.io/part-of: xmpp-cluster
     example.com/cost-center: "42"
     sidecar.istio.io/inject: "false"
-  name: xmpp-restore-555a051a
+  name: xmpp-restore-083c4f5d
   namespace: calls
   ownerReferences:
   - apiVersion: xmppcluster.dev/v1alpha1
@@ -532,7 +532,7 @@ spec:
   jobTemplate:
     metadata:
       annotations:
-        xmppcluster.dev/job-revision: c0fb5bf5bd10c7bde2152ec876cc05ab
+        xmppcluster.dev/job-revision: 7098ae04a9d3d94640bfae8c1b8293c7
       labels:
         app.kubernetes.io/component: backup
         app.kubernetes.io/instance: xmpp
@@ -687,7 +687,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-backup
     app.kubernetes.io/part-of: xmpp-cluster
-  name: xmpp-restore-f1c03fe0
+  name: xmpp-restore-3c0d8329
   namespace: calls
   ownerReferences:
   - apiVersion: xmppcluster.dev/v1alpha1

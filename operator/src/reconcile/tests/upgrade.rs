@@ -293,6 +293,7 @@ async fn without_stored_revisions_the_template_of_a_running_member_is_the_workin
     server.put("controllerrevisions", "r1", former);
     cluster.edit("statefulsets", "xmpp", |it| {
         it["spec"]["template"]["spec"]["containers"][0]["image"] = MISTYPED.into();
+        it["metadata"]["annotations"]["xmppcluster.dev/built"] = "of the update".into();
         it["status"]["updateRevision"] = "r2".into();
     });
     cluster.world.resource.spec.image = Some(MISTYPED.to_owned());
