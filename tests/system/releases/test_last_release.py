@@ -30,7 +30,7 @@ REWRITING = {
     "room set office1 --private": "room show office1",
     "room set notices1 --private": "room show notices1",
     "room set stage1 --read-only": "room show stage1",
-    "domain set claims1.test --passwords": "domain list",
+    "domain set claims1.test --passwords=false": "domain list",
     "app set eraser1 --scopes rooms,erase": "app show eraser1",
     "app set shop1 --domains shop.test": "app show shop1",
     "app set desk1 --scopes rooms": "app show desk1",
