@@ -547,4 +547,7 @@ impl Level {
     pub const IMPORTED_SUBSCRIBERS: Self = V0_8;
     /// A command changes the affiliation that a room lists for an owner of all rooms.
     pub const LISTED_SERVICE_OWNERS: Self = V0_8;
+
+    /// A message keeps its push notification if that is merged with a retry or a call.
+    pub const PUSH_MERGING: Self = V0_9;
 }

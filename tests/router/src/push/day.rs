@@ -511,6 +511,58 @@ proptest! {
     }
 }
 
+/// Level 10 loses the notification of a user in this day, and later levels do not.
+#[track_caller]
+fn assert_mended(software: Software, user: &'static str, steps: &[Step]) {
+    let at = |level| violations(level, (software, steps.to_vec()));
+    assert_eq!(at(Level(10)), [Violation::NotWoken(user)]);
+    assert_eq!(at(Level::NEWEST), []);
+}
+
+#[test]
+fn a_failed_notification_outlasts_the_retry_of_an_acknowledged_message() {
+    let steps = [
+        Step::AppleFails { minutes: 1 },
+        Step::Message(1),
+        Step::Open(1),
+        Step::Close(1),
+        Step::Call(1),
+    ];
+    assert_mended(Software::Fpush, "cat", &steps);
+    assert_mended(Software::ModPushAppserver, "cat", &steps);
+}
+
+#[test]
+fn a_message_is_repeated_if_the_app_server_has_merged_it_into_a_call_that_fails() {
+    let steps = [
+        Step::Call(2),
+        Step::Call(2),
+        Step::AppleFails { minutes: 1 },
+        Step::Message(2),
+        Step::AppleFails { minutes: 1 },
+    ];
+    assert_mended(Software::Fpush, "dan", &steps);
+}
+
+#[test]
+fn a_message_that_waits_with_a_call_is_notified_if_the_call_fails() {
+    let start = [
+        Step::Open(2),
+        Step::Tunnel(2),
+        Step::AppleFails { minutes: 1 },
+    ];
+    for end in [
+        [Step::Message(2), Step::Call(2)],
+        [Step::Call(2), Step::Message(2)],
+    ] {
+        assert_mended(
+            Software::ModPushAppserver,
+            "dan",
+            &[&start[..], &end].concat(),
+        );
+    }
+}
+
 #[test]
 fn the_rules_of_level_9_break_the_first_two() {
     let mut runner = TestRunner::deterministic();

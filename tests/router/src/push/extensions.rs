@@ -111,6 +111,32 @@ fn a_connected_device_gets_a_voip_push_only_for_a_call_that_it_does_not_confirm(
 }
 
 #[test]
+fn a_message_behind_a_call_is_notified_later_unless_the_app_fetches_it() {
+    let retract = "<retract xmlns='urn:xmpp:jingle-message:0' id='c'/>";
+    for contents in [
+        &["<body>1</body>", PROPOSE][..],
+        &[PROPOSE, "<body>1</body>"],
+        &[PROPOSE, "<body>1</body>", retract],
+    ] {
+        for fetches in [false, true] {
+            let mut fixture = siskin("");
+            write_together(&mut fixture, contents);
+            let call = one(accepted_after(&mut fixture, 1));
+            assert_eq!(decrypted(&call)["type"], "call");
+            fixture.harness.router = restored(&snapshot(&fixture.harness.router)).expect("whole");
+
+            if fetches {
+                fixture.heard("bob");
+            }
+            let later = accepted_after(&mut fixture, 20);
+            assert_eq!(later.len(), usize::from(!fetches), "{contents:?}");
+            assert!(later.iter().all(|it| it.contains("New message")));
+            assert_eq!(notified(&mut fixture).len(), 0);
+        }
+    }
+}
+
+#[test]
 fn filters_leave_out_muted_contacts_and_all_rooms_that_they_do_not_list() {
     for (rule, expected) in [
         (String::new(), 0),

@@ -86,6 +86,11 @@ impl Notice {
         matches!(self, Self::Ring(_))
     }
 
+    /// Whether the notice alerts the user of a message.
+    pub(super) const fn shows_message(&self) -> bool {
+        matches!(self, Self::Summary | Self::Text(_))
+    }
+
     /// Whether the notice is still true minutes later.
     pub(super) const fn is_lasting(&self) -> bool {
         !matches!(self, Self::Ring(_) | Self::HangUp(_))

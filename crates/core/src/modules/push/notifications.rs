@@ -57,6 +57,10 @@ pub(super) fn arrive(cx: &mut Effects<'_>, number: u64, message: &Content, inter
     };
     let time = time.max(details.paused_until);
     let ring_waits = waiting.is_some() && details.notice.as_ref().is_some_and(Notice::rings);
+    let message_waits =
+        waiting.is_some() && details.notice.as_ref().is_none_or(Notice::shows_message);
+    let displaced =
+        (message_waits && !notice.is_lasting()).then_some(registration.tracking.waiting);
     let mut cause = Cause::at(now);
     let earlier = registration.tracking.waiting.oldest;
     if waiting.is_some() && !is_acknowledged(cx, &user, registration, earlier) {
@@ -77,10 +81,14 @@ pub(super) fn arrive(cx: &mut Effects<'_>, number: u64, message: &Content, inter
         // The call makes the app connect, and it then gets this message too.
         change(cx, number, merge);
         tracking::update(cx, number, |it| it.waiting.newest = now);
+        tracking::put_behind_call(cx, number, Cause::at(now));
     } else if is_urgent && time <= now && waiting.is_some() && !ring_waits {
         // The notification that waits is about another message.
         publish(cx, number, (&notice, Cause::at(now)), true);
     } else {
+        if let Some(displaced) = displaced {
+            tracking::put_behind_call(cx, number, displaced);
+        }
         change(cx, number, |it| {
             merge(it);
             (it.state.details.notice, it.state.details.retries) = (Some(notice), 0);
@@ -175,9 +183,12 @@ pub(super) fn review(cx: &mut Effects<'_>, number: u64) {
             change(cx, number, |it| it.state.details.forget_call());
             wait(cx, number, cx.now() + ACK_TIMEOUT, newest);
         }
-        [true, true] => change(cx, number, |it| {
-            (it.state.unconfirmed, it.state.details.notice) = (None, None);
-        }),
+        [true, true] => {
+            change(cx, number, |it| {
+                (it.state.unconfirmed, it.state.details.notice) = (None, None);
+            });
+            tracking::take_behind_call(cx, number);
+        }
     }
 }
 
@@ -225,7 +236,13 @@ pub(super) fn send(cx: &mut Effects<'_>, number: u64, is_call: bool) {
         true => it.state.details.notice = None,
         false => it.state.details.forget_call(),
     });
+    let behind_call = tracking::take_behind_call(cx, number);
     publish(cx, number, (&notice, cause), is_call);
+
+    // If a summary or a text has replaced the call, it stands for those messages too.
+    if let Some(messages) = behind_call.filter(|_| !notice.shows_message()) {
+        tracking::follow_call(cx, number, messages);
+    }
 }
 
 fn publish(cx: &mut Effects<'_>, number: u64, (notice, cause): (&Notice, Cause), is_call: bool) {

@@ -7,6 +7,11 @@
 //!
 //! No notification is repeated once the device has [acknowledged](is_acknowledged) its message.
 //!
+//! A registration has one place for a notification that waits, so notifications are merged. The
+//! merged one lasts until the device has acknowledged the newest of their messages. A VoIP push is
+//! never repeated and a retraction alerts nobody, so messages only wait [behind](put_behind_call)
+//! these.
+//!
 //! Bound: a registration follows [`MAX_UNANSWERED`] notifications.
 
 use serde::{Deserialize, Serialize};
@@ -17,7 +22,9 @@ use super::notifications::{client, wait};
 use super::registration::Registration;
 use super::{THIS, change, find, of_session};
 use crate::jid::Jid;
-use crate::router::{Effects, Level, Router, Session, SessionId, checksum, checksum_numbers};
+use crate::router::{
+    Added, Effects, Level, Router, Session, SessionId, checksum, checksum_numbers,
+};
 use crate::stanza::RoutedStanza;
 
 /// Times are in milliseconds since 1970.
@@ -32,6 +39,8 @@ pub(super) struct Tracking {
     /// Oldest first.
     pub(super) unanswered: Vec<Sent>,
     pub(super) last: Option<Delivery>,
+    /// The messages that need their own notification after the call that waits.
+    behind_call: Added<{ Level::PUSH_MERGING.0 }, Option<Cause>>,
 }
 
 /// The messages that one notification stands for, and its earlier attempts.
@@ -67,6 +76,16 @@ impl Cause {
             silences: 0,
         }
     }
+
+    /// The messages of both causes, with all attempts that either has left.
+    fn merged(self, other: Self) -> Self {
+        Self {
+            oldest: self.oldest.min(other.oldest),
+            newest: self.newest.max(other.newest),
+            failures: self.failures.max(other.failures),
+            silences: self.silences.min(other.silences),
+        }
+    }
 }
 
 impl Tracking {
@@ -82,8 +101,9 @@ impl Tracking {
     pub(super) fn checksum(&self) -> u64 {
         let last = self.last.as_ref().map_or(0, |it| it.at);
         let times = self.waiting.newest ^ self.acknowledged.rotate_left(16) ^ last.rotate_left(32);
+        let behind_call = self.behind_call.map_or(0, |it| it.newest.rotate_left(48));
         let add = |sum, it: &Sent| checksum_numbers([sum, it.id, it.deadline]);
-        self.unanswered.iter().fold(times, add)
+        self.unanswered.iter().fold(times ^ behind_call, add)
     }
 }
 
@@ -150,12 +170,18 @@ pub(super) fn begin(
         return repeat_failed(cx, number, sent);
     }
 
+    let merges = cx.level() >= Level::PUSH_MERGING;
     update(cx, number, |it| {
-        // fpush confirms a summary at once if it still holds an earlier one, and pushes only that.
-        if *notice == Notice::Summary {
+        // fpush confirms a request at once if it still holds an earlier one, and pushes only that.
+        if *notice == Notice::Summary || merges && notice.shows_message() {
             for earlier in &mut it.unanswered {
-                earlier.notice = Notice::Summary;
+                if *notice == Notice::Summary || !earlier.notice.shows_message() {
+                    earlier.notice = Notice::Summary;
+                }
                 earlier.cause.newest = earlier.cause.newest.max(cause.newest);
+                if merges {
+                    earlier.cause.silences = earlier.cause.silences.min(cause.silences);
+                }
             }
         }
         // For that reason the oldest one stays.
@@ -177,10 +203,11 @@ pub(super) fn end(cx: &mut Effects<'_>, number: u64, answer: &RoutedStanza) -> O
 pub(super) fn repeat_failed(cx: &mut Effects<'_>, number: u64, mut sent: Sent) {
     let delay = FAILURE_DELAYS[usize::from(sent.cause.failures).min(FAILURE_DELAYS.len() - 1)];
     sent.cause.failures = sent.cause.failures.saturating_add(1);
-    repeat(cx, number, sent, delay);
+    repeat(cx, number, (sent.notice, sent.cause), delay);
 }
 
-fn repeat(cx: &mut Effects<'_>, number: u64, Sent { notice, cause, .. }: Sent, delay: u64) {
+/// Notifies after a delay, or together with the notification that waits.
+fn repeat(cx: &mut Effects<'_>, number: u64, (notice, cause): (Notice, Cause), delay: u64) {
     let Some((user, registration)) = find(cx, number) else {
         return;
     };
@@ -192,23 +219,58 @@ fn repeat(cx: &mut Effects<'_>, number: u64, Sent { notice, cause, .. }: Sent, d
         return;
     }
 
-    let state = &registration.state;
-    let is_waiting = state.unconfirmed.is_some();
-    let time = state.unconfirmed.map_or(now + delay, |it| it.time);
-    let time = time.max(state.details.paused_until);
+    // A notification whose messages are acknowledged will not be sent, so it stands for no other.
+    let merges = cx.level() >= Level::PUSH_MERGING;
+    let (state, waiting) = (&registration.state, registration.tracking.waiting);
+    let is_obsolete = merges && is_acknowledged(cx, &user, registration, waiting.newest);
+    let due = state.unconfirmed.filter(|_| !is_obsolete).map(|it| it.time);
+    let time = due.unwrap_or(now + delay).max(state.details.paused_until);
+    let other = due.map(|_| state.details.notice.clone().unwrap_or_default());
 
-    // A notification that waits stands for this one too, unless it would not alert.
-    if is_waiting && state.details.notice != Some(Notice::WakeUp) {
-        if notice != Notice::WakeUp {
+    let set = |cx: &mut Effects<'_>, notice, cause| {
+        change(cx, number, |it| it.state.details.notice = Some(notice));
+        update(cx, number, |it| it.waiting = cause);
+    };
+    match (other, notice) {
+        (Some(Notice::WakeUp), Notice::WakeUp) if merges => {
+            set(cx, Notice::WakeUp, waiting.merged(cause));
+        }
+        (None | Some(Notice::WakeUp), notice) => set(cx, notice, cause),
+        // The alert that waits wakes the app too.
+        (Some(_), Notice::WakeUp) => {}
+        (Some(_), _) if !merges => {
             update(cx, number, |it| {
                 it.waiting.oldest = it.waiting.oldest.min(cause.oldest);
             });
         }
-    } else {
-        change(cx, number, |it| it.state.details.notice = Some(notice));
-        update(cx, number, |it| it.waiting = cause);
+        (Some(other), _) if !other.is_lasting() => put_behind_call(cx, number, cause),
+        (Some(_), notice) if waiting.newest < cause.newest => {
+            set(cx, notice, waiting.merged(cause))
+        }
+        (Some(other), _) => set(cx, other, waiting.merged(cause)),
     }
     wait(cx, number, time, None);
+}
+
+/// Remembers messages while a call has the place of their notification.
+pub(super) fn put_behind_call(cx: &mut Effects<'_>, number: u64, cause: Cause) {
+    let level = cx.level();
+    update(cx, number, |it| {
+        if let Some(behind) = it.behind_call.get_mut(level) {
+            *behind = Some(behind.map_or(cause, |it| it.merged(cause)));
+        }
+    });
+}
+
+/// Forgets the messages that have waited behind a call, and returns them.
+pub(super) fn take_behind_call(cx: &mut Effects<'_>, number: u64) -> Option<Cause> {
+    let level = cx.level();
+    update(cx, number, |it| it.behind_call.get_mut(level)?.take())?
+}
+
+/// Notifies of messages that have waited behind a call, unless the call makes the app fetch them.
+pub(super) fn follow_call(cx: &mut Effects<'_>, number: u64, cause: Cause) {
+    repeat(cx, number, (Notice::Summary, cause), AFTER_CALL_DELAY);
 }
 
 /// Acts on the notifications whose answer is overdue.
@@ -238,7 +300,7 @@ pub(super) fn on_tick(cx: &mut Effects<'_>) {
             health::record(cx, number, Some(Failure::own("no-answer")));
             if let Some(delay) = SILENCE_DELAYS.get(usize::from(sent.cause.silences)) {
                 sent.cause.silences += 1;
-                repeat(cx, number, sent, *delay);
+                repeat(cx, number, (sent.notice, sent.cause), *delay);
             }
         }
     }
@@ -287,6 +349,8 @@ fn id_of(stanza: &RoutedStanza) -> u64 {
 const ANSWER_TIMEOUT: u64 = 60_000;
 const FAILURE_DELAYS: [u64; 4] = [5000, 30_000, 120_000, 300_000];
 const SILENCE_DELAYS: [u64; 3] = [0, 600_000, 3_600_000];
+/// The time that an app has to connect after a VoIP push.
+const AFTER_CALL_DELAY: u64 = 20_000;
 const LIFETIME: u64 = 86_400_000;
 const MAX_UNANSWERED: usize = 8;
 const SENT_BYTES: u64 = 128;
