@@ -8,7 +8,7 @@ WORKSPACE := --workspace --exclude xmpp-tests
 # Benchmarks measure the node of packages and images, unless XMPP_NODE_BIN names another.
 SHIPPED := XMPP_NODE_BIN=$${XMPP_NODE_BIN:-$$(XMPP_PROGRAMS=xmpp-node scripts/build/static)/xmpp-node} && export XMPP_NODE_BIN
 
-.PHONY: help demo cluster cluster-down docs screenshots test test-all test-full test-quick test-bench verify fix bench bench-failover soak profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
+.PHONY: help demo cluster cluster-down docs screenshots test test-all test-full test-quick test-bench seeds verify fix bench bench-failover soak profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
 
@@ -39,6 +39,10 @@ test-quick: ## run only unit tests and simulations
 
 test-bench: ## run each benchmark briefly, to check that it works
 	@scripts/setup/require test && scripts/test/run benchmarks
+
+seeds: ## run the generated tests on 50 new seeds; ARGS=200 runs more, and XMPP_TEST_FILTER selects tests
+	-@[ -n "$$XMPP_TEST_FILTER" ] || scripts/setup/debian base interop
+	@scripts/setup/require test && scripts/test/seeds $(ARGS)
 
 interop: ## run only the system tests, with their third-party software, and update docs/reference/interop.md
 	-@scripts/setup/debian base interop

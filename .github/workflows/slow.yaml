@@ -47,13 +47,21 @@ jobs:
       - run: for program in xmpp-node xmpp pki callbridge; do "$program" --version; done
   seeds:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 360
+    container:
+      image: rust:1.100.1-bookworm
+      options: --privileged --init
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { count: 50, filter: "" }
+          # One seed of these tests is a single cheap case.
+          - { count: 1000, filter: "^xmpp-generator::|::simulation_keeps_" }
     steps:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/languages
-      - run: make test-quick
+      - run: git config --global --add safe.directory "$PWD"
+      - run: make seeds ARGS=${{ matrix.count }}
         env:
-          XMPP_TEST_FILTER: whole_clusters|generated_
-          XMPP_TEST_TIMEOUT: 7200
-          XMPP_SIM_SEEDS: 100
-          XMPP_GENERATOR_SEEDS: 0..1000
+          XMPP_TEST_FILTER: ${{ matrix.filter }}

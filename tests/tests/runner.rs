@@ -150,6 +150,53 @@ fn only_the_small_size_reduces_and_leaves_out_costly_tests() -> Result<()> {
     Ok(())
 }
 
+const SEEDED_TESTS: &str = r#"
+#[path = "SEEDS_FILE"]
+mod seeds;
+#[test]
+fn fixed() {}
+#[test]
+fn broken() { panic!("always") }
+#[test]
+fn generated() { seeds::chosen(0..2).for_each(|seed| assert_ne!(seed, 6)) }
+#[test]
+fn property() {
+    let seed = std::env::var("PROPTEST_RNG_SEED").unwrap();
+    eprintln!("PROPTEST_RNG_SEED={seed}");
+    std::fs::write("property", seed).unwrap();
+}
+"#;
+
+#[test]
+fn only_generated_tests_get_new_seeds_and_only_on_request() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let seeds = root.join("seeds.rs").display().to_string();
+    compile(dir.path(), &SEEDED_TESTS.replace("SEEDS_FILE", &seeds))?;
+    let run = |suite, seeds| -> Result<[String; 2]> {
+        let ran = Command::new(root.join("../scripts/test/rust"))
+            .args([suite, "artifacts", "results.xml"])
+            .envs([("XMPP_SEEDS", seeds), ("XMPP_TEST_JOBS", "1")])
+            .env_remove("XMPP_TEST_FILTER")
+            .env_remove("PROPTEST_RNG_SEED")
+            .current_dir(&dir)
+            .output()?;
+        let output = String::from_utf8(ran.stdout)?;
+        let results = output.lines().filter_map(|line| {
+            let (status, name) = line.split_once(" CPU  xmpp-tests::")?;
+            Some(format!("{name} {}", status.split(' ').next()?))
+        });
+        let seed = fs::read_to_string(dir.path().join("property"))?;
+        Ok([Vec::from_iter(results).join(", "), seed])
+    };
+
+    let usual = "broken FAILED, fixed ok, generated ok, property ok";
+    assert_eq!(run("unit", "0..2")?, [usual, "1"]);
+    let new = "broken FAILED, generated[5] ok, property[5] ok, generated[6] FAILED, property[6] ok";
+    assert_eq!(run("generated", "5..7")?, [new, "6"]);
+    Ok(())
+}
+
 #[test]
 fn the_report_names_costly_tests_without_failing() -> Result<()> {
     let dir = tempfile::tempdir()?;

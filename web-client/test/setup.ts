@@ -6,5 +6,5 @@ import * as fc from "fast-check";
 // Node.js has no parser for XML.
 Object.assign(globalThis, { DOMParser });
 
-// A commit always gets the same cases. VITE_SEED selects others.
-fc.configureGlobal({ seed: Number(import.meta.env.VITE_SEED ?? 1) });
+// A commit always gets the same cases. XMPP_SEEDS is a range, whose first seed selects others.
+fc.configureGlobal({ seed: Number.parseInt(import.meta.env.XMPP_SEEDS ?? "1", 10) });

@@ -32,6 +32,9 @@ pub mod pauses;
 pub mod peer;
 pub mod poison;
 pub mod proposals;
+#[cfg(test)]
+#[path = "../../../tests/seeds.rs"]
+mod seeds;
 #[cfg(feature = "simulation")]
 pub mod simulation;
 pub mod steps;

@@ -13,6 +13,9 @@ mod comparison;
 mod holes;
 mod index;
 mod postgresql;
+#[cfg(test)]
+#[path = "../../../tests/seeds.rs"]
+mod seeds;
 mod shared;
 mod sqlite;
 #[cfg(test)]

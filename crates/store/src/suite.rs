@@ -26,7 +26,7 @@ const PEERS: [&str; 7] = [
 pub(crate) const TOMBSTONE: &str = "</body><retracted/><body>";
 const WORDS: [&str; 4] = ["apple", "Birne", "ÉCLAIR", "100%"];
 
-/// Runs all tests. `XMPP_STORE_SEEDS` sets the number of random histories.
+/// Runs all tests. Each seed gives two random histories.
 pub(crate) fn run(new: &mut dyn FnMut() -> Box<dyn Database>) {
     a_record_is_written_once_and_never_after_a_gap(&*new());
     pages_and_batches_are_bounded_in_bytes(&*new());
@@ -38,8 +38,7 @@ pub(crate) fn run(new: &mut dyn FnMut() -> Box<dyn Database>) {
     updates::a_replaced_row_keeps_its_place_also_in_a_copy(&*new(), &*new());
     eras::times_of_day_select_rows_in_each_era(&*new());
     archives::both_forms_of_sigma_match_in_the_index(&*new());
-    let seeds = std::env::var("XMPP_STORE_SEEDS").map_or(4, |it| it.parse().expect("a number"));
-    for seed in 0..seeds {
+    for seed in crate::seeds::chosen(0..4) {
         a_database_and_its_copy_equal_the_model(seed, &*new(), &*new());
         archives::indexed_queries_equal_the_model(seed, &*new());
     }

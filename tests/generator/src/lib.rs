@@ -22,6 +22,9 @@ mod grammar;
 mod mutation;
 pub mod parsers;
 #[cfg(test)]
+#[path = "../../seeds.rs"]
+mod seeds;
+#[cfg(test)]
 mod tests;
 mod transfer;
 mod transports;

@@ -1,4 +1,4 @@
-//! Runs each target on seeded bytes. `XMPP_GENERATOR_SEEDS=100..2000` chooses other seeds.
+//! Runs each target on seeded bytes.
 
 use std::fs;
 use std::panic::catch_unwind;
@@ -6,25 +6,16 @@ use std::path::Path;
 
 use super::*;
 
-/// The results of the seeds below `count`.
+/// The results of the chosen seeds, which are usually those below `count`.
 fn seeded<T>(count: u64, target: fn(&[u8]) -> T) -> Vec<T> {
-    let chosen = std::env::var("XMPP_GENERATOR_SEEDS").map(|text| {
-        let range = text
-            .split_once("..")
-            .and_then(|it| Some(it.0.parse().ok()?..it.1.parse().ok()?));
-        range.expect("XMPP_GENERATOR_SEEDS is a range such as 100..2000")
-    });
     let (mut results, mut failed) = (Vec::new(), Vec::new());
-    for seed in chosen.unwrap_or(0..count) {
+    for seed in seeds::chosen(0..count) {
         let mut data = [0; 4096];
         fastrand::Rng::with_seed(seed).fill(&mut data);
         match catch_unwind(|| target(&data)) {
             Ok(result) => results.push(result),
             Err(_) => {
-                eprintln!(
-                    "repeat this failure with XMPP_GENERATOR_SEEDS={seed}..{}",
-                    seed + 1
-                );
+                eprintln!("repeat this failure with XMPP_SEEDS={seed}..{}", seed + 1);
                 failed.push(seed);
             }
         }

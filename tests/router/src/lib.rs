@@ -41,6 +41,8 @@ mod rooms;
 mod routes;
 mod routing;
 mod second_domain;
+#[path = "../../seeds.rs"]
+mod seeds;
 mod self_service;
 mod sending;
 mod sessions;

@@ -261,7 +261,7 @@ fn fellow_members_get_keys_and_nothing_else() {
 #[test]
 fn clients_see_exactly_the_available_contacts_that_they_reach() {
     let users = [ANN, EVE, FAY, SAM];
-    for seed in 0..6_u64 {
+    for seed in seeds::chosen(0..6) {
         let mut state = seed;
         let mut roll = |sides: usize| {
             state = state

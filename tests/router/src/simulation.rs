@@ -10,8 +10,6 @@
 //! | `connections` | the node's end of a stream, as `connection/session.rs` of the server handles it |
 //! | `peers` | a component or a client, with or without XEP-0198 |
 //! | `oracle` | checks all invariants after each entry, each read and each acknowledgement |
-//!
-//! `XMPP_SIM_SEEDS=n` runs n seeds, beginning with `XMPP_SIM_SEED` (by default 1).
 
 mod connections;
 mod faults;
@@ -54,7 +52,8 @@ impl Drop for Announce {
         if std::thread::panicking() {
             let seed = self.0;
             eprintln!(
-                "seed {seed} failed; repeat: XMPP_SIM_SEED={seed} XMPP_SIM_SEEDS=1 cargo test -p xmpp-router-tests simulation"
+                "seed {seed} failed; repeat: XMPP_SEEDS={seed}..{} cargo test -p xmpp-router-tests simulation",
+                seed + 1
             );
         }
     }
@@ -62,15 +61,10 @@ impl Drop for Announce {
 
 #[test]
 fn simulation_keeps_every_invariant() {
-    let number = |name| {
-        std::env::var(name)
-            .ok()
-            .and_then(|text| text.parse::<u64>().ok())
-    };
-    let first = number("XMPP_SIM_SEED").unwrap_or(1);
-    let count = number("XMPP_SIM_SEEDS").unwrap_or(SEEDS);
+    let seeds = crate::seeds::chosen(1..1 + SEEDS);
+    let count = seeds.end.saturating_sub(seeds.start);
     let mut sums = oracle::Sums::default();
-    for seed in first..first + count {
+    for seed in seeds {
         let _announce = Announce(seed);
         sums.add(&world::World::new(seed).run());
     }

@@ -11,7 +11,7 @@ use xmpp_replication::consensus::rescue::Rescued;
 
 use super::host::{Host, Setup};
 use super::world::World;
-use super::{log, number};
+use super::{first_seed, log};
 
 #[test]
 fn a_returning_member_gets_an_intact_snapshot_from_a_leader_with_a_damaged_one() {
@@ -150,11 +150,7 @@ impl Damage {
 
 fn cluster(nodes: usize) -> World {
     log();
-    World::of(
-        number("XMPP_SIM_SEED").unwrap_or(1),
-        Some(nodes),
-        Setup::default(),
-    )
+    World::of(first_seed(), Some(nodes), Setup::default())
 }
 
 /// Stores [`SECRET`], and then so many entries that the log is purged beyond it.

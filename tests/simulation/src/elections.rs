@@ -9,7 +9,7 @@ use xmpp_node::node::Node;
 
 use super::host::Setup;
 use super::world::World;
-use super::{log, number};
+use super::{first_seed, log};
 
 /// The founder.
 const LEADER: usize = 0;
@@ -24,7 +24,7 @@ fn cluster() -> World {
     setup.distances.round_trips = [300, 300, 0];
     // Raising the level would be an entry at an unknown time.
     setup.timing.raise_level_after = Duration::from_secs(3600);
-    let mut world = World::of(number("XMPP_SIM_SEED").unwrap_or(1), Some(5), setup);
+    let mut world = World::of(first_seed(), Some(5), setup);
     for host in &mut world.hosts {
         host.has_slow_syncs = false;
     }

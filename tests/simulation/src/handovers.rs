@@ -7,7 +7,7 @@ use xmpp_node_api::admin::{Member, Request};
 use xmpp_node_api::status::SlowCause;
 use xmpp_replication::consensus::handover::LeaderDuty;
 
-use super::number;
+use super::first_seed;
 use super::slowness::{Cluster, SETTLING, Slowness};
 use super::ways::Distances;
 
@@ -18,7 +18,7 @@ const ONE_FAR: Distances = Distances {
 };
 
 fn cluster(distances: Distances) -> Cluster {
-    let mut cluster = Cluster::new(number("XMPP_SIM_SEED").unwrap_or(1), 3, distances);
+    let mut cluster = Cluster::new(first_seed(), 3, distances);
     cluster.talks = false;
     cluster
 }

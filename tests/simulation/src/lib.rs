@@ -79,8 +79,8 @@
 //!
 //! If two runs differ, compare their output with `XMPP_SIM_LOG=xmpp_simulation=trace,debug`.
 //!
-//! `XMPP_SIM_SEEDS=n` runs n seeds, beginning with `XMPP_SIM_SEED` (by default 1), which is also
-//! the seed of the scenarios. `XMPP_SIM_LOG=info` prints what the nodes log, with the simulated
+//! `XMPP_SEEDS=100..150` runs these seeds instead of those from 1 on. A scenario takes only the
+//! first. `XMPP_SIM_LOG=info` prints what the nodes log, with the simulated
 //! time; it takes any filter of `RUST_LOG`.
 
 #![cfg(test)]
@@ -111,6 +111,8 @@ mod releases;
 mod remote;
 mod replay;
 mod scenarios;
+#[path = "../../seeds.rs"]
+mod seeds;
 mod silent;
 mod slow;
 mod slowness;
@@ -195,7 +197,8 @@ impl Drop for Announce {
             let thread = std::thread::current();
             let test = thread.name().unwrap_or("simulation");
             eprintln!(
-                "seed {seed} failed: XMPP_SIM_SEED={seed} XMPP_SIM_SEEDS=1 cargo test --lib {test}"
+                "seed {seed} failed: XMPP_SEEDS={seed}..{} cargo test --lib {test}",
+                seed + 1
             );
         }
     }
@@ -213,9 +216,9 @@ impl FormatTime for SimulatedTime {
     }
 }
 
-/// The number in a variable of the environment.
-fn number(name: &str) -> Option<u64> {
-    std::env::var(name).ok()?.parse().ok()
+/// The seed of a scenario.
+fn first_seed() -> u64 {
+    seeds::chosen(1..2).start
 }
 
 /// Prints what the nodes log, if that is asked for.
@@ -230,9 +233,8 @@ fn log() {
 
 /// Runs the seeds that are asked for, or else so many.
 fn seeds(usual: u64, run: impl Fn(u64) -> String) {
-    let first = number("XMPP_SIM_SEED").unwrap_or(1);
     log();
-    for seed in first..first + number("XMPP_SIM_SEEDS").unwrap_or(usual) {
+    for seed in seeds::chosen(1..1 + usual) {
         let _announce = Announce(seed);
         println!("seed {seed}: {}", run(seed));
     }

@@ -6,11 +6,11 @@ use super::host::{DOMAIN, Setup};
 use super::liveness::{Liveness, RECOVERY};
 use super::silent::{Fault, Traffic, Trial};
 use super::visitor::Visitor;
-use super::{log, number};
+use super::{first_seed, log};
 
 fn cluster(setup: Setup) -> Trial {
     log();
-    Trial::of(number("XMPP_SIM_SEED").unwrap_or(1), 3, setup)
+    Trial::of(first_seed(), 3, setup)
 }
 
 /// A client without XEP-0198 that begins to log in.

@@ -24,8 +24,8 @@ fn a_seed_gives_the_same_trace_in_another_process() {
                 "a_seed_gives_the_same_trace_in_another_process",
                 "--nocapture",
             ])
-            .envs([(REPLAYS, "1"), ("XMPP_SIM_SEEDS", "1")])
-            .env("XMPP_SIM_SEED", seed.to_string())
+            .env(REPLAYS, "1")
+            .env("XMPP_SEEDS", format!("{seed}..{}", seed + 1))
             .output()
             .expect("it starts");
 

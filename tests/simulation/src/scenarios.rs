@@ -12,12 +12,12 @@ use super::liveness::{RECOVERY, SERVICE};
 use super::silent::{CUT, Fault, Traffic, Trial};
 use super::ways::{Distances, Firewall};
 use super::world::World;
-use super::{log, number};
+use super::{first_seed, log};
 
 /// Three nodes at these distances.
 fn cluster(distances: Distances) -> Trial {
     log();
-    Trial::new(number("XMPP_SIM_SEED").unwrap_or(1), 3, distances)
+    Trial::new(first_seed(), 3, distances)
 }
 
 /// Three nodes side by side.

@@ -2,7 +2,7 @@
 
 | Variable | Effect |
 |---|---|
-| `XMPP_ACCESS_SEEDS=0..100` | plays these seeds |
+| `XMPP_SEEDS=0..100` | plays these seeds |
 | `XMPP_ACCESS_STEPS='connect ann d1; disable ann'` | plays these steps instead, as a failure prints them |
 """
 
@@ -14,6 +14,7 @@ from access.play import play, shorten
 from access.sequences import APPLICATION, DEFAULTS, FEATURES, generate
 from access.world import World
 from harness import Harness
+from seeds import seeded
 
 LENGTH = 30
 #: Together, they take every kind of step, and use every kind of directory.
@@ -33,16 +34,8 @@ FAULTS = {
 }
 
 
-def chosen_seeds() -> list[int | None]:
-    if "XMPP_ACCESS_STEPS" in os.environ:
-        return [None]
-    if span := os.environ.get("XMPP_ACCESS_SEEDS"):
-        return list(range(*map(int, span.split(".."))))
-    return USUAL_SEEDS
-
-
 @pytest.mark.ceiling(300)
-@pytest.mark.parametrize("seed", chosen_seeds())
+@seeded([None] if "XMPP_ACCESS_STEPS" in os.environ else USUAL_SEEDS)
 def test_a_random_sequence_gives_the_access_of_the_model(harness: Harness, seed: int | None) -> None:
     steps = os.environ["XMPP_ACCESS_STEPS"].split("; ") if seed is None else generate(seed, LENGTH)
 

@@ -1,6 +1,6 @@
 """Plants marked texts and files in every way, erases some in every way, and searches everywhere for them.
 
-`XMPP_ERASURE_SEEDS=0..100` plays those seeds, and `XMPP_ERASURE_STORE=postgresql` chooses that store. Each fourth seed has three members,
+`XMPP_SEEDS=0..100` plays those seeds, and `XMPP_ERASURE_STORE=postgresql` chooses that store. Each fourth seed has three members,
 of which one may be absent. The others have one member, which may be restored from a backup.
 """
 
@@ -15,6 +15,7 @@ from conftest import binaries
 from erasing import Company
 from harness import TOLERANT, Cluster
 from postgres import postgres
+from seeds import seeded
 from test_postgresql import arrive, move
 
 pytestmark = pytest.mark.harms
@@ -24,11 +25,6 @@ WAYS_IN = {"say": 6, "share": 4, "correct": 2, "post": 2, "publish": 1}
 WAYS_OUT = {"retract": 2, "retract_item": 1, "moderate": 1, "delete": 1, "clear": 2, "limit_room": 1, "limit_all": 1, "remove_old": 1, "remove": 2}
 MEANWHILE = {"rename": 1, "sleep_or_wake": 3, "import_again": 2, "lose_member_or_restore": 1}
 USUAL_SEEDS = [0, 1, 2]
-
-
-def seeds() -> list[int]:
-    span = os.environ.get("XMPP_ERASURE_SEEDS")
-    return list(range(*map(int, span.split("..")))) if span else USUAL_SEEDS
 
 
 def steps(seed: int) -> list[str]:
@@ -41,7 +37,7 @@ def test_the_usual_seeds_take_every_step() -> None:
 
 
 @pytest.mark.ceiling(300)
-@pytest.mark.parametrize("seed", seeds())
+@seeded(USUAL_SEEDS)
 async def test_what_was_erased_is_nowhere_and_all_else_is_still_there(seed: int, tmp_path: Path) -> None:
     has_database = os.environ.get("XMPP_ERASURE_STORE") == "postgresql"
     size = 3 if seed % 4 == 0 or has_database else 1

@@ -5,11 +5,10 @@
 | Variable | Effect |
 |---|---|
 | `XMPP_GROWTH_CASES='^web|set_group'` | measures only the cases in whose `interface: name` this regular expression is found |
-| `XMPP_GROWTH_SEED=7` | repeats the data of an earlier run |
+| `XMPP_SEEDS=7..8` | makes other data, from the first of these seeds |
 """
 
 import os
-import random
 import re
 
 import pytest
@@ -19,6 +18,7 @@ from growth.cases import CASES
 from growth.company import Company
 from growth.measure import Bench
 from harness import Cluster
+from seeds import chosen as chosen_seeds
 
 #: Streams are read only between requests, so they could miss a ping.
 SETTINGS = ['[timing]\nidle_timeout = "1h"\nbarrier_timeout = "10m"']
@@ -28,7 +28,7 @@ SETTINGS = ['[timing]\nidle_timeout = "1h"\nbarrier_timeout = "10m"']
 @pytest.mark.skipif("XMPP_BENCHMARK" not in os.environ, reason="needs an optimised build")
 @pytest.mark.ceiling(1800)
 def test_benchmark_no_request_grows_faster_than_its_job() -> None:
-    seed, pattern = int(os.environ.get("XMPP_GROWTH_SEED", random.randrange(1 << 30))), os.environ.get("XMPP_GROWTH_CASES", "")
+    seed, pattern = chosen_seeds([1])[0], os.environ.get("XMPP_GROWTH_CASES", "")
     cases = {f"{interface}: {it.name}": it for interface, cases in CASES.items() for it in cases}
     chosen = {name: it for name, it in cases.items() if re.search(pattern, name)}
     assert chosen, f"no case matches {pattern}"

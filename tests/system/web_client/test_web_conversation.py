@@ -1,7 +1,7 @@
 """Two people talk in the web client while links break, sessions end, pages reload, nodes are killed and their room is cleared.
 
 A seed chooses the actions, texts and faults. The archive must then have each action once, and the live page, a reloaded page and a new
-browser must show what the archive has. Every fifth seed uses OMEMO. `XMPP_WEB_SEEDS=1..51` selects the seeds 1 to 50.
+browser must show what the archive has. Every fifth seed uses OMEMO.
 """
 
 import asyncio
@@ -17,12 +17,12 @@ from playwright.async_api import expect
 import foreign
 import ports
 from harness import contents, eventually
+from seeds import seeded
 from test_invitations import Site
 from web_chat import DOMAIN, PASSWORD, TIMEOUT, ROOMS, Colleague, colleagues
 from web_network import Network
 from web_transcript import ODD_TEXTS, Message, archive, shows
 
-SEEDS = range(*map(int, os.environ.get("XMPP_WEB_SEEDS", "1..3").split("..")))
 NODES = (1, 2, 3)
 ROUNDS = 4
 FAULTS = ("break", "end of session", "reload", "reload after end of session", "new tab", "kill")
@@ -270,7 +270,7 @@ class Story:
 
 
 @pytest.mark.ceiling(900)
-@pytest.mark.parametrize("seed", SEEDS)
+@seeded([1, 2])
 async def test_every_page_shows_the_conversation_of_the_archive(site: Site, seed: int) -> None:
     story = Story(site, seed)
     first, second, files = (Network([site.at(it, 5443) for it in story.random.sample(NODES, 3)]) for _ in range(3))

@@ -369,13 +369,15 @@ fn a_marker_survives_a_late_request_and_the_merging_of_chunks() {
 #[test]
 fn pages_of_any_size_have_each_chat_once_with_the_count_of_a_model() {
     // The last two end with more rows of one contact than a page scans.
-    for (seed, rows, contacts, rows_per_time, flood) in [
-        (1_u64, 300_u64, 40, 1, 0),
-        (2, 600, 3, 70, 0),
-        (3, 400, 25, 1000, 0),
-        (4, 100, 4, 1, 5400),
-        (5, 100, 4, 5450, 5400),
-    ] {
+    let shapes = [
+        (300_u64, 40, 1, 0),
+        (600, 3, 70, 0),
+        (400, 25, 1000, 0),
+        (100, 4, 1, 5400),
+        (100, 4, 5450, 5400),
+    ];
+    for seed in seeds::chosen(1..6) {
+        let (rows, contacts, rows_per_time, flood) = shapes[(seed + 4) as usize % shapes.len()];
         let mut chat = Chat::for_conversations();
         chat.write("bob", BOB, "note");
         let note = chat.inbox();

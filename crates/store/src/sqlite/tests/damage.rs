@@ -1,9 +1,9 @@
-//! Damages real files. `XMPP_STORE_SEEDS` multiplies the number of cases.
+//! Damages real files.
 
 use fastrand::Rng;
 
 use super::*;
-use crate::Merged;
+use crate::{Merged, seeds};
 
 /// Messages, items and parts of files, with each kind of erasure.
 fn history(random: &mut Rng, length: u64) -> Vec<Change> {
@@ -101,10 +101,6 @@ fn rebuilt(sources: &[&Sqlite]) -> (TempDir, Sqlite) {
     (directory, successor)
 }
 
-fn seeds(usual: u64) -> std::ops::Range<u64> {
-    0..usual * std::env::var("XMPP_STORE_SEEDS").map_or(1, |it| it.parse().expect("a number"))
-}
-
 #[test]
 fn random_damage_is_detected_or_has_no_effect_and_never_reaches_a_copy() -> Result<(), Error> {
     let original = file();
@@ -113,7 +109,7 @@ fn random_damage_is_detected_or_has_no_effect_and_never_reaches_a_copy() -> Resu
     let records = intact.read(0, u64::MAX);
 
     // Seed 626 raises the number of rows in a page, so SQLite returns garbage and then fails.
-    for seed in seeds(100).chain([626]) {
+    for seed in seeds::chosen(0..100).chain([626]) {
         let mut random = Rng::with_seed(seed);
         let mut bytes = original.clone();
         let page = random.choice(bytes.chunks_mut(PAGE)).expect("pages");
@@ -149,7 +145,7 @@ fn random_damage_is_detected_or_has_no_effect_and_never_reaches_a_copy() -> Resu
 
 #[test]
 fn databases_that_write_purge_and_lag_show_no_damage() {
-    for seed in seeds(2) {
+    for seed in seeds::chosen(0..2) {
         let mut random = Rng::with_seed(seed);
         let all = history(&mut random, 600);
         let databases = [released(), new()];

@@ -111,10 +111,15 @@ fn settings_that_cannot_be_met_are_refused_and_names_select_no_rules() {
 
 #[test]
 fn memory_and_the_store_follow_any_sequence_of_changes() {
+    seeds::chosen(0..1).for_each(follow_changes);
+}
+
+fn follow_changes(seed: u64) {
     let mut world = World::with_node(&[("publish_model", "open"), ("max_items", "20")]);
     world.grant(&bare("bob"), "publisher");
     let mut expected: Vec<String> = Vec::new();
-    let mut seed = 1_u64;
+    // This generator would stay at 0.
+    let mut seed = seed % 0x7fff_fffe + 1;
 
     for step in 1..=300 {
         seed = seed * 48_271 % 0x7fff_ffff;
