@@ -37,7 +37,7 @@ const event = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("answer") }) },
 );
 
-test("any order of live stanzas, pages and pending actions gives the conversation of the archive", () => {
+test("any order of live stanzas, pages and pending actions gives the conversation of the archive", async () => {
   const property = fc.property(steps, fc.array(event, { maxLength: 80, size: "max" }), (earlier, events) => {
     const server = new Server();
     earlier.forEach(server.accept, server);
@@ -81,10 +81,10 @@ test("any order of live stanzas, pages and pending actions gives the conversatio
 
     expect(shown(view(history, [], pending))).toEqual(server.expected());
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test("live stanzas alone give the same conversation as the archive", () => {
+test("live stanzas alone give the same conversation as the archive", async () => {
   const property = fc.property(steps, (all) => {
     const server = new Server();
     const history = all.map(server.accept, server).reduce(withLive, whole([]));
@@ -92,10 +92,10 @@ test("live stanzas alone give the same conversation as the archive", () => {
     expect(shown(view(history))).toEqual(server.expected());
     expect(shown(view(whole(server.rows)))).toEqual(server.expected());
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test("scrolling back keeps few rows, and loses no later change of them", () => {
+test("scrolling back keeps few rows, and loses no later change of them", async () => {
   const property = fc.property(steps, (all) => {
     const server = new Server();
     all.filter((it) => it.kind !== "moderate" && it.kind !== "retract").forEach(server.accept, server);
@@ -108,10 +108,10 @@ test("scrolling back keeps few rows, and loses no later change of them", () => {
       expect(shown(view(history)).slice(0, texts)).toEqual(server.expected(history.rows));
     }
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test("nobody but its author changes a message, whatever ids others use", () => {
+test("nobody but its author changes a message, whatever ids others use", async () => {
   const name = fc.integer({ min: 0, max: 12 }).chain((n) => fc.constantFrom(`id${n}`, `row${n}`));
   const content = fc.oneof(
     fc.record({ kind: fc.constant("text"), body: fc.constant("forged"), replaces: fc.option(name, { nil: undefined }) }),
@@ -131,7 +131,7 @@ test("nobody but its author changes a message, whatever ids others use", () => {
     }
     expect(shown(view(whole(rows))).filter((it) => it.author !== "eve")).toEqual(server.expected());
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 test("what the archive has erased is gone after the next query, but what arrived meanwhile stays", () => {
@@ -139,6 +139,16 @@ test("what the archive has erased is gone after the next query, but what arrived
   const before = withLive(whole([old]), erased);
   const after = withNewest(withLive(before, fresh), { rows: [], isComplete: true }, before.live);
   expect(view(after).map((it) => it.text?.body)).toEqual(["fresh"]);
+});
+
+test("a message stays removed if its retraction names a correction, which the next page has as a tombstone", () => {
+  const server = new Server();
+  const common = { author: "bob", target: 0, namesCorrection: true, emojis: [] };
+  const before = whole([server.accept({ ...common, kind: "write" })]);
+  const live = [server.accept({ ...common, kind: "correct" }), server.accept({ ...common, kind: "retract" })];
+
+  const after = withNewer(live.reduce(withLive, before), pageAfter(server, before.rows[0], 9), live);
+  expect(view(after).map((it) => it.text)).toEqual([undefined]);
 });
 
 test("a kept text outlasts the loss of its row, but not a retraction", () => {

@@ -17,7 +17,7 @@ const message = (from: string, type: string, content: string) =>
   parse(`<message xmlns='jabber:client' from='${from}' type='${type}'>${content}</message>`);
 const live = (from: string, type: string, content: string) => readLive(unwrapped(message(from, type, content), ANN), 1000, CONTEXT);
 
-test("any action arrives as it was made", () => {
+test("any action arrives as it was made", async () => {
   // A field for text yields no carriage returns.
   const typed = fc.string({ unit: fc.oneof(fc.constantFrom(..."<>&'\" \n\t]:8)"), fc.string({ unit: "grapheme", maxLength: 1 })) });
   const id = fc.stringMatching(/^[a-z<&'"]{1,5}$/);
@@ -33,7 +33,7 @@ test("any action arrives as it was made", () => {
     const stanza = parse(serialize(xml("message", { ...attrs, xmlns: NS.client, from: `${ROOM}/ann` }, children)));
     expect(readLive(stanza, 0, CONTEXT)?.part).toMatchObject({ originId: "id", content: { ...it } });
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 test("an encrypted stanza has nothing of its action but ids", () => {

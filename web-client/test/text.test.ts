@@ -18,11 +18,11 @@ function decorated(text: string): string[] {
   return spans.filter((it) => it.kind !== "plain").map((it) => `${it.kind} ${spanSource(it)}`);
 }
 
-test("the pieces of any text add up to that text", () => {
+test("the pieces of any text add up to that text", async () => {
   const piece = fc.constantFrom(..."*_~`>@(). \n\nab😀", "```", "**", "> ", "https://a.test/", "xmpp:", "\u202e");
   const text = fc.oneof(fc.string({ unit: piece, size: "medium" }), fc.string({ unit: "binary" }));
   const property = fc.property(text, (it) => blocksOf(it).flatMap(source).join("\n") === it);
-  fc.assert(property, { numRuns: 3000 });
+  await fc.assert(property, { numRuns: 3000 });
 });
 
 test.each([

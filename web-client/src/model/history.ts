@@ -55,8 +55,11 @@ export function withOlder(history: History, page: Page, most = MAX_ROWS): Histor
 }
 
 export function withNewer(history: History, page: Page, settled: readonly Part[], most = MAX_ROWS): History {
-  // A moderator's tombstone does not say which message it has corrected, so an earlier row could keep a removed text.
-  const isOutdated = page.rows.some((it) => it.content.kind === "moderation");
+  // A tombstone does not say which message it has corrected, so an earlier row of its author could keep a removed text.
+  const authors = new Set(history.rows.filter((it) => it.content.kind !== "tombstone").map((it) => it.author));
+  const isOutdated = page.rows.some(
+    ({ author, content: { kind } }) => kind === "moderation" || (kind === "tombstone" && authors.has(author)),
+  );
   const all = isOutdated ? page.rows : [...history.rows, ...page.rows];
   const loaded = new Set(page.rows.map((it) => it.archiveId));
 
