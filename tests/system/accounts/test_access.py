@@ -111,6 +111,15 @@ def test_an_imported_ban_applies_once_the_ownership_of_all_rooms_ends(harness: H
     assert play(harness.binaries, steps.split("; ")) is None
 
 
+def test_a_new_reader_needs_a_confirmation_once_the_readers_were_changed_here(harness: Harness) -> None:
+    steps = (
+        "remove ann; add ann another; import_change team/bob yes unconfirmed; import_change reader/bob yes unconfirmed; "
+        "import_again 0 confirmed"
+    )
+
+    assert play(harness.binaries, steps.split("; ")) is None
+
+
 def test_the_usual_seeds_take_every_kind_of_step() -> None:
     taken = {step.split()[0] for seed in USUAL_SEEDS for step in generate(seed, LENGTH)}
 

@@ -112,6 +112,10 @@ def _readers(state: State, source: set[str], is_confirmed: bool) -> None:
     here = state.lists["readers"]
     source = {it for it in source if it in here or _is_theirs(state, it)}
 
+    # The cluster has one fingerprint for the whole list, so after a change here it cannot tell who has lost access.
+    if here != state.imported.get("readers", here):
+        state.withdrawn |= {f"reader/{it}" for it in USERS}
+
     gives_back = any(f"reader/{it}" in state.withdrawn for it in source - here)
     if _follows(state, "readers", here, source, gives_back and not is_confirmed):
         state.withdrawn |= {f"reader/{it}" for it in here - source}
