@@ -73,7 +73,9 @@ pub use self::check::{MAX_CA_BYTES, MAX_SECRET_BYTES, MAX_USER_BYTES, MAX_VOTERS
 pub use self::cluster::{Budget, ClusterLimits, Contacts, LimitChange};
 pub use self::consequences::{AccessChange, Addresses, Consequences, Previewed, Warning};
 pub use self::conversations::{Conversation, ConversationPage, ConversationSearch};
-pub use self::declare::{Call, Done, Operation, Payload, RequiredRole, Runs};
+#[cfg(feature = "testing")]
+pub use self::declare::Operation;
+pub use self::declare::{Call, Done, Payload, RequiredRole, Runs};
 pub use self::directory::*;
 pub use self::domains::*;
 pub use self::erasure::{
@@ -127,7 +129,8 @@ use crate::dns_name;
 use crate::status::{NodeId, NodeStatus, OverriddenKey};
 
 /// A member, specified by name or ID.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Member {
     /// The member's name.
@@ -365,7 +368,8 @@ pub struct User {
 }
 
 /// A bridge that a joining node expects to exist in the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct KnownBridge {
     /// Name of the bridge.

@@ -19,13 +19,15 @@ use xmpp_doctor::fix::{HOST_ONLY, ON_FILES, PASSED_ON};
 use super::{read, root};
 
 /// The code that gives advice.
-const SOURCES: [&str; 9] = [
+const SOURCES: [&str; 11] = [
     "operator/src",
     "crates/backup/src",
     "crates/base/src",
     "crates/cli/src",
-    "crates/net/src/text",
+    "crates/admin/src/text",
     "crates/doctor/src",
+    "crates/observability/src",
+    "crates/outgoing/src",
     "crates/replication/src",
     "xmpp-node/src",
     "crates/admin-pages/src",

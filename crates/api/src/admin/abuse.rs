@@ -11,7 +11,8 @@ use crate::time::Timestamp;
 /// A search in a user's archive, or in a room's archive and history. Messages must match all given
 /// conditions.
 #[skip_serializing_none]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct MessageSearch {
     /// The address of the user or the room. A name without `@` is a user of the first domain.

@@ -29,7 +29,8 @@ pub struct Budget {
 }
 
 /// New values for [`ClusterLimits`]. Omitted values are unchanged.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct LimitChange {
     /// Maximum number of stanzas queued for one session.

@@ -1,7 +1,6 @@
 //! What a change does besides what its request says. The node computes that, both for a preview and
 //! for the answer, and programs only show it.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -58,8 +57,15 @@ pub struct Addresses {
 }
 
 /// An object with one field, which has the name of a request and its body.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Previewed(#[schemars(with = "BTreeMap<String, Value>")] pub Box<Request>);
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
+pub struct Previewed(
+    #[cfg_attr(
+        feature = "testing",
+        schemars(with = "std::collections::BTreeMap<String, Value>")
+    )]
+    pub Box<Request>,
+);
 
 impl Consequences {
     /// One sentence for each room and direction.

@@ -1,6 +1,6 @@
 //! The macros that derive enums, typed calls and schemas from the declarations in [`super::call`].
 
-use schemars::{JsonSchema, Schema};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Request, Response};
@@ -57,12 +57,13 @@ pub enum Runs {
 }
 
 /// The properties of a request that OpenAPI needs besides the schema of [`Request`].
+#[cfg(feature = "testing")]
 #[derive(Clone, Debug)]
 pub struct Operation {
     /// Whether the request changes the node or the cluster.
     pub writes: bool,
     /// The schema of the response.
-    pub response: Schema,
+    pub response: schemars::Schema,
 }
 
 macro_rules! requests {
@@ -81,7 +82,8 @@ macro_rules! requests {
         $(, scopes: [$($scope:ident),+], names: [$($kind:ident $arguments:tt),*])?;
     )*) => {
         /// A request to a node. Externally tagged: the tag is the last part of the path.
-        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+        #[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
         #[serde(deny_unknown_fields)]
         pub enum Request {$(
             $(#[doc = $doc])+
@@ -215,6 +217,7 @@ macro_rules! requests {
             }
 
             /// Describes the request of this name.
+            #[cfg(feature = "testing")]
             pub fn operation(name: &str, generator: &mut schemars::SchemaGenerator) -> Option<Operation> {
                 match name {
                     $(
@@ -230,7 +233,8 @@ macro_rules! requests {
 macro_rules! responses {
     ($($(#[doc = $doc:literal])+ $variant:ident($type:ty),)*) => {
         /// The response to a request. On the wire it is the inner value alone.
-        #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+        #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+        #[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
         #[serde(untagged)]
         pub enum Response {
             /// The request succeeded; a change of the cluster is committed and applied. `{}` on the

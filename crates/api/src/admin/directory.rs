@@ -257,7 +257,8 @@ impl std::fmt::Display for DirectoryFault {
 }
 
 /// Tests the directory of a domain without changing anything.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct TryDirectory {
     /// The domain.

@@ -11,7 +11,8 @@ use crate::time::Timestamp;
 /// A user domain. Settings for the first domain override `clients.anonymous` and `[clients.token]`
 /// in the configuration files, unless the request keeps [`DomainPart::Anonymous`].
 #[skip_serializing_none]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Domain {
     /// The domain's name, such as `other.example.test`.
@@ -49,7 +50,8 @@ pub enum ReachMode {
 }
 
 /// A part of a [`Domain`] that a request can leave unchanged.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum DomainPart {
     /// [`Domain::tokens`].

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use super::ErasureTarget;
 
 /// The objects to measure. Targets that do not exist count as empty.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct ErasureScope {
     /// At most 1000 targets, pending or not. A domain includes its users.

@@ -96,7 +96,8 @@ pub struct RemoteAddress {
 }
 
 /// A change of the federation settings. Omitted fields and entries are unchanged.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct FederationChange {
     /// The change of the policy of each of these local domains.
@@ -125,7 +126,8 @@ pub struct FederationChange {
 
 /// A change of one domain's policy. Omitted fields and entries are unchanged.
 #[skip_serializing_none]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct FederationPolicyChange {
     /// If set, the whole request fails with `conflict` unless the domain has this mode.

@@ -216,7 +216,8 @@ impl KeptMembership {
 
 /// A change of a group. What it does not name stays as it is.
 #[skip_serializing_none]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct GroupChange {
     /// Name of the group. Capitals matter.

@@ -10,7 +10,8 @@ use super::Secret;
 use crate::time::Timestamp;
 
 /// Creates an invitation or revokes all invitations.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Invite {
     /// How long the invitation is valid: 1 to 86400 seconds; by default 3600.

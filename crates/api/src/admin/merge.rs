@@ -18,7 +18,8 @@ pub const MAX_NAMES: usize = 10_000;
 /// An entry that came from this source and is unchanged in the cluster follows the source. All
 /// other entries stay.
 #[skip_serializing_none]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Merge {
     /// The name of the source, at most 4096 bytes. It is recorded for the users and rooms that

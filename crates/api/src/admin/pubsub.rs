@@ -27,7 +27,8 @@ pub struct Pubsub {
 
 /// A change of the publish-subscribe service. Omitted fields keep their values.
 #[skip_serializing_none]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct PubsubChange {
     /// Whether each domain has the service at `pubsub.<domain>`. Switching it off keeps all nodes.
@@ -85,7 +86,8 @@ pub struct PubsubNodeDetails {
 }
 
 /// A change of a publish-subscribe node. What it does not name stays as it is.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct PubsubNodeChange {
     /// The name of the node.
@@ -107,7 +109,8 @@ pub struct PubsubNodeChange {
 
 /// An item for a publish-subscribe node.
 #[skip_serializing_none]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NewItem {
     /// The name of an existing node.

@@ -16,7 +16,8 @@ pub const DEFAULT_PAGE: u32 = 100;
 
 /// Filters and pagination for users or rooms. An empty object selects the first page, unfiltered.
 #[skip_serializing_none]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Search {
     /// Text in the address, display name, groups or room title. Case and accents are ignored.
@@ -36,7 +37,8 @@ pub struct Search {
 }
 
 /// A state filter for a [`Search`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Only {
     /// Users with a session, or rooms with an occupant.

@@ -10,7 +10,8 @@ use crate::config::ValidationError;
 
 /// A message to a user or a room.
 #[skip_serializing_none]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NewMessage {
     /// The address of a user or a room. A name without `@` is a user of the caller's first domain.

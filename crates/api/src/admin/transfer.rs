@@ -20,7 +20,8 @@ pub const MAX_IMPORT_BYTES: usize = 4 << 20;
 ///
 /// An import removes nothing and can be repeated. It replaces a user's previously imported data
 /// until the user's first login. After that login, and for rooms, it only adds missing data.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "testing", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Import {
     /// The records.
