@@ -14,7 +14,7 @@ help: ## this list
 
 demo: ## run three nodes and three bridges on loopback for a minute; ARGS='--fault leader' or ARGS=--chat is passed on
 	@scripts/setup/require
-	@scripts/build/debug xmpp-demo xmpp-node
+	@scripts/build/debug --trial xmpp-demo xmpp-node
 	$(if $(filter --chat,$(ARGS)),@scripts/web-client $(TARGET)/web-client || echo 'Continuing without the web client' >&2)
 	XMPP_WEB_CLIENT_DIR="$(abspath $(TARGET))/web-client" $(TARGET)/debug/xmpp-demo $(if $(filter --chat,$(ARGS)),,--for 60s) $(ARGS)
 
