@@ -116,23 +116,32 @@ fn seeded() { std::fs::write("seeds", std::env::var("SEEDS").unwrap_or("all".int
 "#;
 
 #[test]
-fn only_the_small_size_reduces_and_leaves_out_costly_tests() -> Result<()> {
+fn costly_tests_are_reduced_or_left_out_by_size_and_part() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let at = |name: &str| dir.path().join(name);
     compile(dir.path(), SIZED_TESTS)?;
     fs::create_dir(at("tests"))?;
     let costly = "# A comment.\n\nxmpp-tests::large\nxmpp-tests::seeded SEEDS=2\n";
     fs::write(at("tests/costly.txt"), costly)?;
-    let run = |size| {
+    let run = |size, parts| {
         Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/test/rust"))
             .args(["unit", "artifacts", "unit.xml"])
-            .envs([("XMPP_TEST_SIZE", size), ("XMPP_TEST_FILTER", "")])
+            .envs([
+                ("XMPP_TEST_SIZE", size),
+                ("XMPP_PARTS", parts),
+                ("XMPP_TEST_FILTER", ""),
+            ])
             .current_dir(&dir)
             .output()
     };
 
-    for (size, runs_large, seeds) in [("small", false, "2"), ("full", true, "all")] {
-        let ran = run(size)?;
+    for (size, parts, runs_large, seeds) in [
+        ("small", "1,2,3,4", false, "2"),
+        ("full", "1,2,3,4", true, "all"),
+        ("full", "core,1", true, "2"),
+        ("full", "core,2", false, "all"),
+    ] {
+        let ran = run(size, parts)?;
         ensure!(ran.status.success(), "{ran:?}");
         let results = fs::read_to_string(at("unit.xml"))?;
         ensure!(results.contains("::cheap"), "{results}");
@@ -141,7 +150,7 @@ fn only_the_small_size_reduces_and_leaves_out_costly_tests() -> Result<()> {
     }
 
     fs::write(at("tests/costly.txt"), "xmpp-tests::renamed\n")?;
-    let ran = run("full")?;
+    let ran = run("full", "core")?;
     let error = String::from_utf8_lossy(&ran.stderr);
     ensure!(
         !ran.status.success() && error.contains("xmpp-tests::renamed"),
