@@ -61,7 +61,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     (
         "archive",
-        "clock erasure incarnation muc offload roster shares store",
+        "clock erasure incarnation muc offload roster store",
     ),
     (
         "pep",

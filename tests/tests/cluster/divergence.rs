@@ -3,12 +3,13 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
-use std::process::ExitCode;
 use std::sync::Arc;
 
 use anyhow::{Context as _, Result, ensure};
 use serde_json::{Value, json};
+use tokio::process::Command;
 use tokio::time::timeout;
+use xmpp_demo::files;
 use xmpp_node_api::admin::{Member, Request, Response, Secret};
 use xmpp_node_api::status::{DIFFERS, NodeStatus};
 use xmpp_tests::client::Clients;
@@ -17,17 +18,12 @@ use xmpp_tests::lab::{Lab, TIMEOUT, progress, until};
 use super::disasters::{add_bob, leave_for_bob, waits_for_bob};
 
 /// Runs `xmpp rescue` on the directory of a node.
-async fn rescue(lab: &Lab, node: usize, file: &Path) -> Result<ExitCode> {
+async fn rescue(lab: &Lab, node: usize, file: &Path) -> Result<Option<i32>> {
     let dir = lab.cluster.sites()[node].dir.as_os_str();
-    let line = [
-        "xmpp".as_ref(),
-        "--node".as_ref(),
-        dir,
-        "rescue".as_ref(),
-        file.as_os_str(),
-    ];
-    let line = line.map(ToOwned::to_owned);
-    Ok(tokio::task::spawn_blocking(|| xmpp_cli::run(line)).await?)
+    let xmpp = files::find_binary(None)?.with_file_name("xmpp");
+    let mut command = Command::new(xmpp);
+    command.arg("--node").arg(dir).arg("rescue").arg(file);
+    Ok(command.status().await?.code())
 }
 
 /// The number of messages for bob in a file of rescued stanzas.
@@ -47,11 +43,8 @@ fn for_bob(file: &Path) -> Result<usize> {
 pub(super) async fn rescued_for_bob(lab: &Lab, node: usize) -> Result<usize> {
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("stanzas");
-    ensure!(rescue(lab, node, &file).await? == ExitCode::SUCCESS);
-    ensure!(
-        rescue(lab, node, &file).await? == ExitCode::from(2),
-        "it overwrites"
-    );
+    ensure!(rescue(lab, node, &file).await? == Some(0));
+    ensure!(rescue(lab, node, &file).await? == Some(2), "it overwrites");
     for_bob(&file)
 }
 
@@ -212,6 +205,6 @@ async fn stanzas_that_left_after_the_last_good_comparison_are_rescued() -> Resul
 
     fs::write(dir.join("log/00000000000000000001.seg"), "damaged")?;
     let incomplete = rescue(&lab, node, &dir.join("stanzas")).await?;
-    ensure!(incomplete == ExitCode::FAILURE);
+    ensure!(incomplete == Some(1));
     Ok(())
 }
