@@ -123,14 +123,11 @@ def test_a_slow_disk_is_found_until_the_times_that_are_printed_leave_room_for_it
 def test_a_node_of_another_version_is_found_until_it_has_that_of_the_others(hosts):
     leader, old, _ = hosts.settled()
     version = leader.status()["version"]
-    major, minor, patch = version.split(".")
-    changed = str((int(minor) + 1) % 10)
-    former = f"{major}.{changed}.{patch}"
+    # The next major release has a number of the same length, and is never too old.
+    former = f"{int(version[0]) + 1}{version[1:]}"
     # A compiler may have the version as one text or in pieces of four bytes.
     program = hosts.directory / "another-xmpp-node"
-    content = (hosts.binaries / "xmpp-node").read_bytes()
-    for piece in (f"{major}.%s.", f".%s.{patch}"):
-        content = content.replace((piece % minor).encode(), (piece % changed).encode())
+    content = (hosts.binaries / "xmpp-node").read_bytes().replace(version[:4].encode(), former[:4].encode())
     program.write_bytes(content)
     program.chmod(0o755)
     old.restart(program)
