@@ -30,8 +30,19 @@ pub(crate) fn validation_errors(config: &Path) -> Result<Option<String>, Failure
         .output()
         .map_err(|error| local(&program, &error))?;
 
-    let said = String::from_utf8_lossy(&checked.stderr);
-    Ok((!checked.status.success()).then(|| said.trim_end().to_owned()))
+    if checked.status.success() {
+        return Ok(None);
+    }
+    Ok(Some(
+        match String::from_utf8_lossy(&checked.stderr).trim_end() {
+            "" => format!(
+                "{} failed without output ({})",
+                program.display(),
+                checked.status
+            ),
+            said => said.to_owned(),
+        },
+    ))
 }
 
 /// Makes a request of [`xmpp_base::rescued`]. Returns the reply, and the lines that follow it.
