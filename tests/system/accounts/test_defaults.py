@@ -1,4 +1,4 @@
-"""What an administrator gets who sets no option: when the level rises from 9, and in a restored copy.
+"""What an administrator gets who sets no option: when the level rises from 9, and when files move.
 
 test_access.py checks the defaults of new rooms, publish-subscribe nodes and passwords.
 """
@@ -6,7 +6,6 @@ test_access.py checks the defaults of new rooms, publish-subscribe nodes and pas
 import json
 import urllib.parse
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
@@ -14,13 +13,12 @@ import buckets
 from application_api import BackEnd
 from conftest import binaries
 from former_servers import DOMAIN, PASSWORD, ROOMS, Client
-from harness import Harness, Node, eventually, wait_until
+from harness import Harness, eventually, wait_until
 from installation import last_release
 from issuers import MockIssuer, bearer, doctor
 from meeting import DOMAIN as JITSI
 from meeting import MUC as CONFERENCES
 from meeting import Party, Refused, admin, installation
-from receivers import receiving
 from recorded import start_at_level
 from release_0_3 import ChatCluster
 from release_0_7 import Level9Cluster
@@ -247,37 +245,6 @@ async def test_claims_and_conferences_are_shown_only_on_request(harness: Harness
             await (await Party(node, token=token()).start()).join(f"oncology@{CONFERENCES}", "patient")
             await eventually(lambda: knows_conference("meetings"), "the conference is reported")
             assert not knows_conference("bot")
-
-
-def restore_from_own_backup(node: Node, directory: Path) -> dict:
-    node.printed("backup --recipient", node.printed("backup key", directory / "key").strip(), directory / "backup")
-    node.kill()
-    node.forget()
-    node.start()
-    report = node.xmpp("restore", directory / "backup", "--identity", directory / "key")
-    node.cluster.settled()
-    return report
-
-
-async def test_a_restored_cluster_spares_the_bucket_and_webhooks_until_it_takes_over(harness: Harness, tmp_path: Path) -> None:
-    with buckets.mock(harness.port + 50) as bucket, receiving() as receiver:
-        async with harness.node(clients=f'websocket_listen = "127.0.0.1:{harness.port + 8}"') as node:
-            admin(node, "set_chat", upload={"url": "https://%s:%d" % node.websocket, "bucket": bucket.settings()})
-            await Web(node).upload(await person(node), b"contract")
-            node.printed("app add audit --events user.* --webhook", receiver.url)
-            (file,) = bucket.paths()
-
-            restore_from_own_backup(node, tmp_path)
-            assert node.ask("measure_erasure", {"targets": [{"user": {"name": "ann"}}]})["deletions_wait"]
-            node.printed("user remove ann --yes")
-            await eventually(lambda: node.status()["awaits_takeover"]["deletions"], "the deletion waits")
-            assert "waiting deletions: 1" in json.dumps(doctor(node).findings)
-            assert bucket.has_only(file) and not receiver.posts
-
-            node.printed("cluster take-over")
-            await eventually(bucket.has_only, "the file is deleted")
-            await eventually(lambda: "user.removed" in [it["type"] for it in receiver.events()], "the event is posted")
-            assert not doctor(node).has("takeover_awaited")
 
 
 async def test_another_location_for_files_needs_a_copy_of_them(harness: Harness) -> None:

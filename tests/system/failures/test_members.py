@@ -7,11 +7,13 @@ import shutil
 import socket
 from collections.abc import Iterator
 from contextlib import ExitStack
+from urllib.error import HTTPError
+from urllib.request import urlopen
 
 import pytest
 
 from conftest import binaries
-from harness import CEILING, TOLERANT, Node, wait_until
+from harness import CEILING, TOLERANT, Cluster, Node, wait_until
 from issuers import doctor
 from postgres import postgres
 from release_0_3 import ChatCluster
@@ -81,6 +83,38 @@ def test_a_stop_that_costs_the_quorum_has_a_warning_and_the_last_member_refuses_
     wait_until(lambda: all(map(accepts, ports)) and second.status()["ready"]["ok"], "they are open again", 4 * CEILING)
     decision = leader.ask("prepare_stop", {})
     assert not decision["allowed"] and f"{third.name} is not reachable" in decision["reason"]
+
+
+def test_a_member_whose_port_is_taken_is_unready_until_it_has_it_again(cluster: ChatCluster) -> None:
+    leader, other, victim = cluster.settled()
+    with ExitStack() as stack:
+        with leader.frozen(), other.frozen():
+            wait_until(lambda: not accepts(victim.client_direct), "the member closes its ports", 4 * CEILING)
+            stack.enter_context(socket.create_server(victim.client_direct))
+
+        wait_until(lambda: accepts(victim.client), "it opens the other ports again")
+        wait_until(lambda: "cannot open one of its ports" in victim.status()["ready"]["reason"], "it says why it is not ready")
+        with pytest.raises(HTTPError, match="503"):
+            urlopen("http://%s:%d/readyz" % victim.metrics, timeout=CEILING)
+
+        def is_named() -> bool:
+            return any(it["object"] == f"node {victim.name}" and "one of its ports" in str(it) for it in doctor(other).findings)
+
+        wait_until(is_named, "the doctor of another member names it")
+
+    cluster.settled()
+    assert accepts(victim.client_direct)
+
+
+def test_five_members_shrink_to_three_with_the_leader_first() -> None:
+    with Cluster.temporary(binaries(), size=5, settings=[TOLERANT], off=["web"]) as cluster:
+        leader, second, *staying = cluster.form().settled()
+        # No process starts between the two requests, so the second one meets the election.
+        for gone in leader, second:
+            staying[0].ask("remove_member", {"member": {"name": gone.name}})
+
+        cluster.nodes = staying
+        cluster.settled()
 
 
 def test_a_replacement_that_the_leader_cannot_reach_leaves_the_old_member(cluster: ChatCluster) -> None:

@@ -1,6 +1,7 @@
 """A change is refused without effect, or is finished. While its outcome is unknown, the caller and the audit log say so."""
 
 import json
+import signal
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
@@ -9,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from application_api import SCOPES, BackEnd
-from harness import DOMAIN, STALL_TOLERANT, Cluster, Harness, Node, wait_until
+from harness import CEILING, DOMAIN, STALL_TOLERANT, Cluster, Harness, Node, wait_until
 
 GONE = "gone.test"
 #: A node removes 16 users at a time.
@@ -43,7 +44,9 @@ def has_domain(node: Node) -> bool:
 
 def audit(log: Path, request: str) -> list[str]:
     """How each entry for such a request begins."""
-    entries = (line.partition("admin request ")[2].partition(f' request="{request}" caller=socket') for line in log.read_text().splitlines())
+    entries = (
+        line.partition("admin request ")[2].partition(f' request="{request}" caller=socket') for line in log.read_text().splitlines()
+    )
     return [event for event, found, _ in entries if found]
 
 
@@ -167,3 +170,20 @@ def test_a_refusal_at_a_later_step_says_that_earlier_ones_stay(members: list[Nod
 
     assert error["code"] == "conflict" and f"in part (steps done: {len(USERS)})" in error["message"], error
     assert users(leader) == [f"late@{GONE}"]
+
+
+def test_an_interrupted_command_says_that_its_request_goes_on_and_how_to_follow_it(members: list[Node]) -> None:
+    _, taker, witness = members
+    said, words = taker.directory / "said", ("--socket", taker.socket, "domain", "remove", GONE, "--users", "--yes")
+
+    with slow_disks(members), taker.running(taker.binaries / "xmpp", *words, log=said) as command:
+        wait_until(lambda: len(users(witness)) < len(USERS), "the removal has begun")
+        with taker.frozen():
+            command.send_signal(signal.SIGINT)
+            # A shell leaves its loop only if the command dies of the signal.
+            assert command.wait(CEILING) == -signal.SIGINT
+            assert f"Under way : remove_domain {GONE}" in " ".join(witness.printed("cluster status").split())
+    assert "remove_domain has been sent, and goes on" in said.read_text() and "`xmpp cluster status`" in said.read_text()
+
+    wait_until(lambda: not has_domain(witness) and "Under way" not in witness.printed("cluster status"), "the removal ends")
+    assert users(witness) == []

@@ -150,6 +150,22 @@ async def test_an_issuer_that_announces_the_flag_must_send_it_for_a_new_user(har
         assert await bearer(node, issuer.token("ann", email="ann@example.test")) == ANN, "the account is already hers"
 
 
+@pytest.mark.harms
+async def test_a_flag_that_the_issuer_has_sent_once_is_demanded_after_a_restart(harness: Harness, issuer: MockIssuer) -> None:
+    ann, bob = {"email": "ann@example.test"}, {"email": "bob@example.test"}
+    async with harness.node() as node:
+        trust(node, issuer, "--oidc-name-claim email")
+        assert await bearer(node, issuer.log_in("ann", ann | {"email_verified": True}, **ann).by_code()) == ANN
+
+        node.kill()
+        node.start()
+        node.cluster.settled()
+        # UserInfo refuses the token of an app, so only the former login tells that this issuer verifies addresses.
+        assert await bearer(node, issuer.token("ann", **ann)) == ANN
+        assert (await bearer(node, issuer.token("stranger", **bob)))[0] == "not-authorized"
+        assert [it["jid"] for it in node.ask("list_users", {})] == [ann["email"]]
+
+
 async def test_a_code_serves_only_its_browser_and_only_once(harness: Harness, issuer: MockIssuer) -> None:
     async with harness.node() as node:
         trust(node, issuer)
@@ -267,7 +283,9 @@ async def test_a_login_in_the_browser_ends_on_another_member_with_and_without_a_
 
         issuer = Issuer(Authority(site.directory, "issuer-ca"), free_ports + 10, f"{base}/chat/")
         try:
-            trusted = f"--passwords=false --oidc-issuer {issuer.url} --directory-ca-file {issuer.ca} --oidc-audience web --oidc-audience portal"
+            trusted = (
+                f"--passwords=false --oidc-issuer {issuer.url} --directory-ca-file {issuer.ca} --oidc-audience web --oidc-audience portal"
+            )
             change(f"{trusted} --oidc-client-id web --login-groups staff")
             wait_until(lambda: all(map(has_reached_issuer, (1, 2, 3))), "all members have the configuration")
             async with colleagues(site, base) as colleague:
