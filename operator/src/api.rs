@@ -27,6 +27,7 @@ mod clusters;
 mod drift;
 mod error;
 mod events;
+pub mod needs;
 mod object;
 mod pods;
 mod rights;

@@ -31,7 +31,7 @@ pub use self::integrations::{Integration, integrations};
 pub use self::network::jobs_policy;
 pub use self::outgoing::Destinations;
 pub use self::pods::{
-    CONFIGURATION, ClaimTemplate, claim, container_security, pod_of, pod_security,
+    CONFIG_VOLUME, CONFIGURATION, ClaimTemplate, claim, container_security, pod_of, pod_security,
 };
 pub(crate) use self::pods::{pull_policy, trusting};
 pub use self::proxy::jitsi_proxy;
@@ -56,6 +56,8 @@ pub struct Inputs {
     pub cas: Cas,
     /// Members would lack a key that they need for clients.
     pub lacks_keys: bool,
+    /// The Secret with those keys. `None` means the usual name.
+    pub client_keys: Option<String>,
     /// Where members connect, for the spec and for the settings that are still in force.
     pub outgoing: Destinations,
     /// Where Jobs connect.

@@ -361,7 +361,7 @@ impl Context {
         }
     }
 
-    /// The clusters whose last reconciliation has looked for this object of Jitsi's chart.
+    /// The clusters whose last reconciliation has looked for this object.
     fn following<K>(&self, object: &PartialObjectMeta<K>) -> Vec<ObjectRef<XmppCluster>>
     where
         K: Resource<DynamicType = ()>,

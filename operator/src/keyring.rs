@@ -338,7 +338,8 @@ pub use self::cas::{Ca, Cas, ca_problem, cas, read_ca};
 pub(crate) use self::fleet::{Fleet, Loaded};
 pub(crate) use self::given::interpretations;
 pub use self::given::{
-    NOT_ISSUED, certificate_problem, desired_secret, domain_certificate, is_other_ca, secret_name,
+    NOT_ISSUED, UNREADABLE, certificate_problem, desired_secret, domain_certificate, is_other_ca,
+    secret_name,
 };
 pub use self::rollover::trust;
 pub(crate) use self::rollover::{Rollover, application_trust, bridge_trust};

@@ -13,6 +13,7 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod as KubePod};
 use xmpp_node_api::shell::word;
 
+use crate::api::needs::Needs;
 use crate::api::{Access, ApiError, Object, Objects, SeenEvent};
 use crate::build::{BRIDGES_CA, CLIENTS_CA, ClaimTemplate, TRUSTED_CA, metadata, volumes};
 pub(crate) use crate::keyring::data_of as content;
@@ -99,6 +100,10 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<Observed, Api
             .objects
             .insert((kind, object.name().to_owned()), object);
     }
+
+    let template = observed.stateful_set(cluster).and_then(Object::pod_spec);
+    let needs = template.map(Needs::of).unwrap_or_default().0.into_keys();
+    observed.secrets.mounted = needs.filter(|it| it.0 == "Secret").map(|it| it.1).collect();
 
     for about in observed.unexplained(cluster) {
         let (kind, name) = &about;

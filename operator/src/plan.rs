@@ -36,7 +36,7 @@
 //!
 //! **A store that is still needed** keeps its volume: see `stores`.
 //!
-//! **An update that fails** reaches one pod, and is taken back: see [`revision`].
+//! **An update that fails** halts, and is taken back if that helps: see [`revision`].
 //!
 //! **A step that keeps failing** lets the later steps pass, since one of them may be its
 //! correction.
@@ -52,7 +52,7 @@
 use xmpp_node_api::shell::word;
 use xmpp_node_api::status::reason::AWAITS_MEMBERS;
 
-use crate::members::view::{Containers, Pod, View};
+use crate::members::view::{Pod, View};
 use crate::model::names::Names;
 use crate::model::{Plan, Record, Step, SurvivingMembers, Waiting, Why};
 
@@ -101,7 +101,7 @@ impl Plan {
     #[must_use]
     pub fn after_failed_update(mut self) -> Self {
         if self.why == Why::AsDesired {
-            let text = "the failed update waits for an edit, or for its next attempt";
+            let text = "the update waits for a correction, or for its next attempt";
             self.why = text.to_owned().into();
         }
         self
@@ -221,13 +221,9 @@ fn wait(what: Waiting, why: impl Into<String>) -> Next {
 /// Restarts an outdated pod that does not run, whatever state the other members are in, so that a
 /// corrected image or resource request takes effect.
 fn restart_broken(view: &View) -> Option<Next> {
-    let is_dead = |pod: &&Pod| {
-        let will_return = pod.running || pod.containers == Containers::Crashed;
-        pod.outdated && !will_return && !pod.terminating && pod.node.is_none()
-    };
-    let lasting = view.pods.iter().filter(|pod| !pod.claim_deleted);
+    let dead = view.pods.iter().filter(|pod| pod.outdated && pod.is_dead());
     // The youngest pod is the one that a previous wrong edit has broken, if there was one.
-    let pod = lasting.filter(is_dead).min_by_key(|pod| pod.age)?;
+    let pod = dead.min_by_key(|pod| pod.age)?;
     if view.restarts_wait.is_some() {
         return None;
     }

@@ -23,7 +23,7 @@
 //! | | fill | `restored` | *writes* lost Secrets with the values of a restored backup; until then, the plan may have to wait | *ends*, or changes `Plan` |
 //! | `write` | label | `disruption` | *writes* the label that assigns each pod to a PodDisruptionBudget | |
 //! | | build | `objects::build` | computes all objects that there should be, and takes or releases the [`UpdateLock`] | objects |
-//! | | revise | `objects::revisions` | *reads* whether the API server accepts an update; gives the objects the working revision if that is in doubt or has failed | changes objects |
+//! | | revise | `objects::revisions` | *reads* whether the pods of an update, and those of the working revision, could start; gives the objects the one that is offered | changes objects |
 //! | | signal | `signals` | adds the requests to hold logins and to start together; *writes* the end of the hold after the settings | objects; changes `Plan` |
 //! | | retain | `objects::retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | [`Done`] |
 //! | | apply | `objects::{templates, node_ports, apply}` | *writes* the built objects, **the StatefulSet included** | `Done` |
@@ -97,6 +97,7 @@ use self::report::requeue::requeue;
 use self::write::bridges::BridgesResult;
 use self::write::integrations::IntegrationsResult;
 use self::write::objects::apply::Applied;
+use self::write::objects::revisions::await_certificate;
 pub use self::write::objects::update_lock::UpdateLock;
 use self::write::{settings, signals};
 
@@ -157,6 +158,10 @@ struct Done {
     step: bool,
     /// The update that waits for the owner, if the objects were built.
     update: Option<Option<Update>>,
+    /// The pods that do not have the newest revision.
+    lagging: Vec<String>,
+    /// The objects that the revisions of an update need, by kind and name.
+    needed: BTreeSet<(&'static str, String)>,
 }
 
 /// The result of a reconciliation, for the controller.
@@ -170,8 +175,8 @@ pub struct Outcome {
     pub members: Option<Members>,
     /// The [`fingerprint()`] of the members' answers.
     pub fingerprint: u64,
-    /// The objects of Jitsi's chart that were looked for. The spec does not name them, but the
-    /// controller must watch them.
+    /// The objects of Jitsi's chart, and those for the pods of an update, that were looked for.
+    /// The controller must watch them too.
     pub followed: BTreeSet<crate::keyring::jitsi_chart::Name>,
 }
 
@@ -286,6 +291,7 @@ impl Reconciler {
 
         let present = observed.stateful_set(cluster).map(Revision::id_of);
         revisions.restrain(&mut view, present.as_deref());
+        await_certificate(cluster, &observed, &revisions, &mut view, now);
 
         let plan = plan(&cluster.names, &view);
         let mut ctx = ReconcileContext {
@@ -322,6 +328,8 @@ impl Reconciler {
         } else {
             None
         };
+        let mut followed = std::mem::take(&mut done.needed);
+        followed.extend(ctx.observed.secrets.chart.objects.keys().cloned());
         let findings = conclude(&ctx, &plan, done, dns);
         let complete = self.report(&ctx, &findings).await?;
 
@@ -329,7 +337,7 @@ impl Reconciler {
             requeue: requeue(&findings, changed, complete),
             refused: findings.refused_object.is_some(),
             fingerprint: fingerprint(&answers),
-            followed: ctx.observed.secrets.chart.objects.keys().cloned().collect(),
+            followed,
             members: Some(ctx.members),
         })
     }

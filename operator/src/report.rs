@@ -72,6 +72,8 @@ pub struct Findings<'a> {
     /// The update of the pods that waits for the owner. It is not known while the cluster is
     /// paused, or its spec is not valid.
     pub update: Option<Option<Update>>,
+    /// The pods that do not have the newest revision.
+    pub lagging: Vec<String>,
     /// Bridges with two accepted secrets, each with the time since when.
     pub rotating: BTreeMap<String, Timestamp>,
     /// The state of backups, and the conditions of all optional features.

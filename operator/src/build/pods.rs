@@ -42,6 +42,8 @@ use crate::model::origin::{DRILL_VARIABLE, Origin};
 pub(super) const DATA_VOLUME: &str = "data";
 /// Directory of a member's state.
 pub(super) const DATA_DIR: &str = "/var/lib/xmpp";
+/// Name of the volume with its configuration.
+pub const CONFIG_VOLUME: &str = "config";
 /// Directory of its configuration.
 pub(super) const CONFIG_DIR: &str = "/etc/xmpp/config";
 /// Directory of the certificate for bridges and clients.
@@ -246,7 +248,7 @@ pub(super) fn template(
         // clouds.
         affinity: Some(prefer_separate_nodes(cluster)),
         containers: vec![container(cluster, inputs)],
-        volumes: Some(volumes(cluster)),
+        volumes: Some(volumes(cluster, inputs)),
         ..Default::default()
     };
     merge_pod(cluster, metadata, &spec)
@@ -270,15 +272,19 @@ fn prefer_separate_nodes(cluster: &Cluster) -> Affinity {
     }
 }
 
-fn volumes(cluster: &Cluster) -> Vec<Volume> {
+fn volumes(cluster: &Cluster, inputs: &Inputs) -> Vec<Volume> {
     let names = &cluster.names;
     let mut volumes = vec![
-        config_map_volume("config", &names.config(), None),
+        config_map_volume(CONFIG_VOLUME, &names.config(), None),
         secret_volume("certificate", &names.certificate(), None),
         secret_volume("node-certificates", &names.node_certificates(), None),
     ];
     if needs_client_keys(cluster) {
-        volumes.push(secret_volume("client-keys", &names.client_keys(), None));
+        let name = inputs
+            .client_keys
+            .clone()
+            .unwrap_or_else(|| names.client_keys());
+        volumes.push(secret_volume("client-keys", &name, None));
     }
     volumes
 }
@@ -316,7 +322,7 @@ fn container(cluster: &Cluster, inputs: &Inputs) -> Container {
 
     let mut mounts = vec![
         mount(DATA_VOLUME, DATA_DIR),
-        read_only_mount("config", CONFIG_DIR),
+        read_only_mount(CONFIG_VOLUME, CONFIG_DIR),
         read_only_mount("certificate", CERTIFICATE_DIR),
         read_only_mount("node-certificates", NODE_CERTIFICATE_DIR),
     ];

@@ -4,18 +4,27 @@
 //! Members read this copy. If the resource names a Secret that is faulty or gone, they go on with
 //! the last good content. As long as there has never been any, they stay as they are: without the
 //! key of tokens, everybody could enter.
+//!
+//! A key of tokens fits only the configuration that it was meant for. If an edit changes its source
+//! or its algorithm, the new key goes into a second Secret, and each member keeps the one that it
+//! has started with.
 
 use super::{Data, Secrets, secret};
-use crate::api::Object;
+use crate::api::{Object, hash, to_json};
 use crate::model::Problem;
 use crate::model::cluster::Cluster;
+use crate::model::names::variant;
 
 /// The longest content of a file that members need for clients.
 const MAX_FILE_BYTES: usize = 65_536;
+/// Key of the Secret: the hash of the source and the algorithm of its key of tokens.
+const SOURCE: &str = "source";
 
 /// The files that members need for clients.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ClientKeys {
+    /// The name of the Secret that has them.
+    pub name: String,
     /// The files that are known.
     data: Data,
     /// A file is missing that was never known.
@@ -52,8 +61,11 @@ pub fn client_keys(cluster: &Cluster, secrets: &Secrets) -> ClientKeys {
         let field = "spec.clients.relays.secretName".to_owned();
         Some((field, name, "secret", relay_file(name)))
     });
-    let own = secrets.own.get(&cluster.names.client_keys());
-    let mut found = ClientKeys::default();
+    let mut found = ClientKeys {
+        name: secret_name(cluster, secrets),
+        ..ClientKeys::default()
+    };
+    let own = secrets.own.get(&found.name);
     for (field, name, key, file) in token.into_iter().chain(relays) {
         let given = secrets.given.get(name).and_then(Option::as_ref);
         let kept = own.and_then(|own| own.get(&file));
@@ -79,6 +91,25 @@ pub fn client_keys(cluster: &Cluster, secrets: &Secrets) -> ClientKeys {
     found
 }
 
+/// The usual name, unless that has been taken by the key of another source.
+fn secret_name(cluster: &Cluster, secrets: &Secrets) -> String {
+    let (usual, source) = (cluster.names.client_keys(), source(cluster));
+    let other = variant(&usual, &source);
+
+    let holder = secrets.own.get(&usual).and_then(|it| it.get(SOURCE));
+    let is_taken = holder.is_some_and(|it| it != source.as_bytes());
+    let has_moved = secrets.own.contains_key(&other) || secrets.mounted.contains(&other);
+    if is_taken || has_moved { other } else { usual }
+}
+
+fn source(cluster: &Cluster) -> String {
+    let source = cluster.spec.token().and_then(|token| {
+        let source = token.key_source()?;
+        Some((source.secret, source.key, &token.algorithm))
+    });
+    hash(&to_json(&source))
+}
+
 /// The value of a key of a Secret, or what is wrong with the Secret.
 pub(crate) fn content<'a>(given: Option<&'a Data>, key: &str) -> Result<&'a Vec<u8>, Problem> {
     let missing = || {
@@ -99,15 +130,14 @@ pub(crate) fn content<'a>(given: Option<&'a Data>, key: &str) -> Result<&'a Vec<
 
 /// The Secret with the files, if it is needed and differs from the present one.
 pub(super) fn client_keys_secret(cluster: &Cluster, secrets: &Secrets) -> Option<Object> {
-    let name = cluster.names.client_keys();
-    let desired = client_keys(cluster, secrets).data;
-    let differs = !desired.is_empty() && secrets.own.get(&name) != Some(&desired);
+    let ClientKeys { name, mut data, .. } = client_keys(cluster, secrets);
 
-    // Pods mount it even if the keys of tokens come from a URL, which leaves it empty.
+    // Pods mount it even if the keys of tokens come from a URL, which leaves it without files.
     let token = cluster.spec.token();
-    let has_url = token.is_some_and(|it| it.key_source().is_none());
-    let is_missing = has_url && !secrets.own.contains_key(&name);
-    (differs || is_missing).then(|| secret(cluster.owned_meta(&name), "Opaque", &desired))
+    let is_needed = !data.is_empty() || token.is_some_and(|it| it.key_source().is_none());
+    data.insert(SOURCE.to_owned(), source(cluster).into());
+    let differs = secrets.own.get(&name) != Some(&data);
+    (is_needed && differs).then(|| secret(cluster.owned_meta(&name), "Opaque", &data))
 }
 
 #[cfg(test)]
@@ -116,6 +146,7 @@ mod tests {
 
     use super::*;
     use crate::build::tests::cluster;
+    use crate::keyring::data_of;
 
     #[test]
     fn keys_from_a_url_get_the_secret_that_pods_mount() {
@@ -127,9 +158,9 @@ mod tests {
         }))
         .ok();
         let mut secrets = Secrets::default();
-        assert!(client_keys_secret(&cluster, &secrets).is_some());
+        let made = client_keys_secret(&cluster, &secrets).expect("it is new");
 
-        secrets.own.insert(cluster.names.client_keys(), Data::new());
+        secrets.own.insert(made.name().to_owned(), data_of(&made));
         assert_eq!(client_keys_secret(&cluster, &secrets), None);
     }
 
@@ -165,9 +196,7 @@ mod tests {
         assert!(!found.lacking && found.problem.is_none());
         let made = client_keys_secret(&cluster, &secrets).expect("it is new");
         assert_eq!(made.name(), "xmpp-client-keys");
-        secrets
-            .own
-            .insert(cluster.names.client_keys(), found.data.clone());
+        secrets.own.insert(made.name().to_owned(), data_of(&made));
         assert_eq!(client_keys_secret(&cluster, &secrets), None);
 
         secrets

@@ -23,6 +23,8 @@ use crate::model::cluster::Cluster;
 
 /// Reason of a certificate that cert-manager has not issued yet.
 pub const NOT_ISSUED: &str = "NotIssued";
+/// Reason of a certificate or key that cannot be read.
+pub const UNREADABLE: &str = "CertificateUnreadable";
 
 /// The problem of the certificate that the resource names.
 pub fn certificate_problem(
@@ -99,21 +101,21 @@ fn problem(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<Problem
     let all = |key: &str| data.get(key).map_or(&[][..], Vec::as_slice);
     if let Err(problem) = pem::certificates(all("tls.crt")) {
         let what = format!("tls.crt: {problem}");
-        return Some(Problem::new("CertificateUnreadable", what));
+        return Some(Problem::new(UNREADABLE, what));
     }
     if let Err(problem) = pem::key(all("tls.key")) {
         return Some(Problem::new("KeyUnreadable", format!("tls.key: {problem}")));
     }
     let Some(facts) = Facts::read(all("tls.crt")) else {
         let what = "tls.crt is not a certificate in PEM format: provide the server certificate, followed by any intermediates";
-        return Some(Problem::new("CertificateUnreadable", what));
+        return Some(Problem::new(UNREADABLE, what));
     };
     match pair(data) {
         Ok(()) => {}
         Err(KeyPairError::Chain) => {
             let what = "tls.crt contains something other than certificates in PEM format: provide only the server \
              certificate, followed by any intermediates";
-            return Some(Problem::new("CertificateUnreadable", what));
+            return Some(Problem::new(UNREADABLE, what));
         }
         Err(KeyPairError::Key) => {
             let what = "tls.key is not a usable private key in PEM format: provide the RSA, ECDSA or Ed25519 key that \

@@ -1,6 +1,6 @@
 //! The contents that a reconciliation has read, with a `Debug` that shows only their names.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
@@ -15,6 +15,8 @@ use crate::keyring::jitsi_chart::Chart;
 pub struct Secrets {
     /// The Secrets that the operator made, by name.
     pub own: BTreeMap<String, Data>,
+    /// The names of the Secrets that new pods of the StatefulSet need.
+    pub mounted: BTreeSet<String>,
     /// The Secrets that the resource names, by name; `None` if one does not exist.
     pub given: BTreeMap<String, Option<Data>>,
     /// The ConfigMaps that the resource names, by name; `None` if one does not exist.
@@ -28,6 +30,7 @@ impl std::fmt::Debug for Secrets {
         let given = self.given.iter().map(|(name, data)| (name, data.is_some()));
         f.debug_struct("Secrets")
             .field("own", &self.own.keys().collect::<Vec<_>>())
+            .field("mounted", &self.mounted)
             .field("given", &given.collect::<Vec<_>>())
             .field("maps", &self.maps.keys().collect::<Vec<_>>())
             .field("chart", &self.chart.objects)

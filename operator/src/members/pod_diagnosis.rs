@@ -5,6 +5,8 @@
 //! contain counters; they are brought into one form here, since every difference would be another
 //! write of the status.
 
+use std::time::Duration;
+
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{
     ContainerState, ContainerStateTerminated, ContainerStatus, Pod as KubePod, PodStatus,
@@ -75,9 +77,6 @@ pub fn of_mounts(pod: &KubePod, events: &[SeenEvent]) -> Option<Diagnosis> {
 
 /// Whether the containers of a pod fail.
 pub fn of_containers(pod: &KubePod) -> Containers {
-    let status = pod.status.iter();
-    let lists = status.flat_map(|it| [&it.init_container_statuses, &it.container_statuses]);
-
     let state = |status: &ContainerStatus| {
         let state = status.state.as_ref()?;
         let reason = state.waiting.as_ref().and_then(|it| it.reason.as_deref());
@@ -89,8 +88,50 @@ pub fn of_containers(pod: &KubePod) -> Containers {
             Some(_) => Containers::Failing,
         })
     };
-    let states = lists.flatten().flatten().filter_map(state);
+    let states = containers(pod).filter_map(state);
     states.max().unwrap_or(Containers::Sound)
+}
+
+/// The most restarts of any container of a pod, and the time since the last one.
+pub fn of_restarts(pod: &KubePod, now: Timestamp) -> (u32, Option<Duration>) {
+    let restarted = || containers(pod).filter(|it| it.restart_count > 0);
+    let started = |status: &ContainerStatus| {
+        let state = status.state.as_ref()?;
+        let time = match (&state.running, &state.terminated) {
+            (Some(running), _) => &running.started_at,
+            // An init container has done its work.
+            (_, Some(ended)) if !failed(ended) => &ended.finished_at,
+            _ => return None,
+        };
+        Some(time.as_ref()?.0)
+    };
+
+    let max = restarted().map(|it| it.restart_count.unsigned_abs()).max();
+    let last = restarted().map(|it| started(it).unwrap_or(now)).max();
+    (max.unwrap_or(0), last.map(|it| elapsed(it, now)))
+}
+
+/// For how long a pod has not been ready.
+pub fn unready_for(pod: &KubePod, now: Timestamp) -> Duration {
+    let status = pod.status.iter();
+    let mut conditions = status.flat_map(|it| it.conditions.iter().flatten());
+    let since = match conditions.find(|it| it.type_ == "Ready") {
+        Some(ready) if ready.status == "True" => &None,
+        Some(ready) => &ready.last_transition_time,
+        None => &pod.metadata.creation_timestamp,
+    };
+    elapsed(since.as_ref().map_or(now, |it| it.0), now)
+}
+
+/// The clock of a Node may be ahead.
+fn elapsed(since: Timestamp, now: Timestamp) -> Duration {
+    now.duration_since(since).try_into().unwrap_or_default()
+}
+
+fn containers(pod: &KubePod) -> impl Iterator<Item = &ContainerStatus> {
+    let status = pod.status.iter();
+    let lists = status.flat_map(|it| [&it.init_container_statuses, &it.container_statuses]);
+    lists.flatten().flatten()
 }
 
 fn diagnosis(reason: &str, message: String) -> Diagnosis {

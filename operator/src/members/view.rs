@@ -105,6 +105,12 @@ pub struct Pod {
     pub running: bool,
     /// Whether the pod's containers, including those of the owner, fail.
     pub containers: Containers,
+    /// The most restarts of any of its containers.
+    pub restarts: u32,
+    /// For how long its containers have run since the last restart of one.
+    pub since_restart: Option<Duration>,
+    /// For how long it has not been ready; zero if it is.
+    pub unready_for: Duration,
     /// Kubernetes counts it as ready, so that the Services include it. Its node knows that
     /// earlier, as it answers the probe.
     pub ready: bool,
@@ -226,6 +232,13 @@ impl View {
         self.pods.iter().find(|pod| pod.name == name)
     }
 
+    /// Lets only the chosen pods count as outdated.
+    pub fn restart_only(&mut self, is_chosen: impl Fn(&Pod) -> bool) {
+        for pod in &mut self.pods {
+            pod.outdated &= is_chosen(pod);
+        }
+    }
+
     /// Whether the pod of this name belongs to a member, or nobody can tell.
     pub fn may_be_member(&self, name: &str) -> bool {
         if let Some(group) = self.group() {
@@ -321,6 +334,14 @@ impl Pod {
     /// Whether the pod's node answered, and belongs to a cluster.
     pub fn answers_as_member(&self) -> bool {
         self.cluster_id().is_some()
+    }
+
+    /// Whether the pod's member neither runs nor is about to be restarted, so that the deletion of
+    /// the pod loses nothing.
+    pub fn is_dead(&self) -> bool {
+        let will_return = self.running || self.containers == Containers::Crashed;
+        // A claim that was deleted would go with the pod.
+        !will_return && !self.terminating && self.node.is_none() && !self.claim_deleted
     }
 
     /// The scheduler has found no Node for it.

@@ -421,6 +421,17 @@ impl Names {
     }
 }
 
+/// The name of an object that takes the place of `shared` for the content with this hash.
+pub fn variant(shared: &str, hash: &str) -> String {
+    format!("{shared}-{}", hash.get(..10).unwrap_or(hash))
+}
+
+/// Whether `name` is a [`variant`] of `shared`.
+pub fn is_variant(name: &str, shared: &str) -> bool {
+    let rest = name.strip_prefix(shared);
+    rest.is_some_and(|it| it.starts_with('-'))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -288,8 +288,10 @@ pub(super) fn all_vote(names: &Names, view: &View, group: &Group) -> bool {
 /// Lets a drained pod serve again if it is to stay.
 pub(super) fn serve(_: &Names, view: &View, _: &Group) -> Option<Next> {
     let stays = |pod: &&Pod| {
+        // An update may halt for minutes.
+        let is_updated = pod.outdated && view.restarts_wait.is_none();
         let is_leaving =
-            pod.outdated || pod.replace || pod.terminating || pod.ordinal >= view.desired;
+            is_updated || pod.replace || pod.terminating || pod.ordinal >= view.desired;
         !pod.serving && !is_leaving
     };
     let pod = view.pods.iter().find(stays)?;

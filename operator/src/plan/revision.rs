@@ -1,44 +1,37 @@
-//! Remembers the last revision of the pods that has worked, and takes a failed update back. Pure.
+//! Remembers the last revision of the pods that has worked, and decides which revision new pods
+//! get. Pure.
 //!
-//! A *revision* is a pod template with the members' configuration files. A StatefulSet gives every
-//! new pod its present template, whoever has ended the former pod. So it has the template of an
-//! update only while no pod of that update is in doubt:
+//! A *revision* is a pod template with the files that members read at their start. A StatefulSet
+//! gives every new pod its present template, whoever has ended the former pod. The rules are:
 //!
-//! | [`Phase`] | Lasts | New pods get | The operator restarts |
-//! |---|---|---|---|
-//! | `Offered` | until a pod of the update exists, and again once that works | the update | one pod |
-//! | `Awaited` | while a member's pod is missing | the update | none |
-//! | `Trial` | while a pod of the update does not work yet | the working revision | none |
-//! | `TakenBack` | from a failure until the retry | the working revision | the pods of the update |
+//! 1. New pods get the update while nothing speaks against it, and otherwise the working revision,
+//!    unless that lacks an object.
+//! 2. A serving pod is stopped only for a revision without an [`Obstacle`], and for the update only
+//!    while none of its pods is in doubt.
+//! 3. A pod that cannot start gets the other revision. Once both have failed, it stays on the
+//!    update between attempts, as it would without the operator.
+//! 4. The update becomes the working revision when all voters have run it for a while.
 //!
-//! An update becomes the working revision only when all voters run it, because a template may fit
-//! one pod but not a second.
+//! | Module | Does |
+//! |---|---|
+//! | `rollout` | moves an update through its [`Phase`]s |
+//! | `health` | judges pods, and whether the cluster can spare one |
+//! | `objects` | reads and writes revisions, and keeps their files apart |
+//! | `report` | explains an update that waits or has failed |
 
+mod health;
 mod objects;
+mod report;
+mod rollout;
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use xmpp_protocol::backoff;
 
-use super::repair::join_is_stuck;
-use crate::members::view::{Containers, Group, Pod, View};
+pub use self::rollout::{Failure, Phase, Rollout, Setback};
+use crate::members::view::{Containers, Pod, View};
 use crate::model::names::Names;
-use crate::model::{Diagnosis, pod_message};
-
-/// Time for the StatefulSet's controller to create a missing pod.
-const CREATION_TIMEOUT: Duration = Duration::from_secs(20);
-/// Time for an autoscaler to add a Node.
-const SCHEDULING_TIMEOUT: Duration = Duration::from_mins(5);
-/// Time for a pod to start its containers while the quorum needs it.
-const OUTAGE_TIMEOUT: Duration = Duration::from_secs(30);
-/// Time for a pod that reports no error, as for a Deployment.
-const START_TIMEOUT: Duration = Duration::from_mins(10);
-/// The pause before the first retry. It doubles with each failure.
-const FIRST_PAUSE: Duration = Duration::from_mins(2);
-const MAX_PAUSE: Duration = Duration::from_hours(6);
 
 /// A pod template with the members' configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,56 +50,29 @@ pub struct Revision {
     pub trusted_cas: Option<String>,
     /// The revision's own files are lost, because they were replaced before it was recorded.
     pub has_later_files: bool,
+    /// Why no new pod of it would start. Each reconciliation of an update finds this out anew.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub obstacle: Option<Obstacle>,
+}
+
+/// What is known against a revision without trying a pod of it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Obstacle {
+    /// An object that its pods need does not exist.
+    Missing(String),
+    /// The API server has refused it in a dry run.
+    Refused(String),
 }
 
 /// What the operator knows about the revisions of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Revisions {
-    /// The last revision that all voters have run.
+    /// The last revision that has lasted on all voters.
     pub working: Option<Revision>,
     /// The level of the cluster at which a member has last run it.
     pub level: Option<i32>,
     /// The update to another revision.
     pub rollout: Option<Rollout>,
-}
-
-/// An update that has begun.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Rollout {
-    /// The revision that the update leads to.
-    pub revision: Revision,
-    /// How far it is.
-    pub phase: Phase,
-    /// When that phase began, in seconds since 1970.
-    pub since: i64,
-    /// The update's last failure. It stays during a retry, so that the status does not alternate.
-    pub failure: Option<Failure>,
-}
-
-/// See the [module](self).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Phase {
-    /// The next pod may get the update.
-    Offered,
-    /// This pod is missing.
-    Awaited(String),
-    /// This pod has the update, and does not work yet.
-    Trial(String),
-    /// The update has failed.
-    TakenBack,
-}
-
-/// Why and how often an update has failed.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Failure {
-    /// The error of the pod, or of the API server.
-    pub message: String,
-    /// The number of failed attempts.
-    pub count: u32,
-    /// The generation of the resource at the last one.
-    pub generation: i64,
-    /// An attempt has cost a pod. Otherwise all were refused in a dry run.
-    pub has_cost_pod: bool,
 }
 
 /// What a reconciliation knows besides the stored [`Revisions`].
@@ -118,6 +84,8 @@ pub struct Facts<'a> {
     pub view: &'a View,
     /// [`Revision::built`] of the StatefulSet's present template.
     pub present: Option<&'a str>,
+    /// What the pods of a revision would lack, by [`Revision::built`].
+    pub missing: &'a BTreeMap<String, String>,
     /// The level of the cluster, if it is known.
     pub level: Option<i32>,
     /// The generation of the resource.
@@ -131,28 +99,38 @@ pub struct Facts<'a> {
 impl Revisions {
     /// The revision that the StatefulSet should have, if there is a working one.
     pub fn offered(&self) -> Option<&Revision> {
+        let working = self.working.as_ref()?;
         match &self.rollout {
-            Some(it) if matches!(it.phase, Phase::Offered | Phase::Awaited(_)) => {
-                Some(&it.revision)
-            }
-            _ => self.working.as_ref(),
+            Some(it) if it.is_trusted() || working.obstacle.is_some() => Some(&it.revision),
+            _ => Some(working),
         }
+    }
+
+    /// The update that has not reached all voters yet.
+    pub fn unfinished(&self) -> Option<&Rollout> {
+        self.rollout.as_ref().filter(|it| it.completed.is_none())
+    }
+
+    /// The last revision that all voters have run, even if it has yet to last.
+    pub fn reached(&self) -> Option<&Revision> {
+        let completed = self.rollout.as_ref().filter(|it| it.completed.is_some());
+        completed.map(|it| &it.revision).or(self.working.as_ref())
     }
 
     /// The newest revision that a member runs, as opposed to one that was only requested.
     pub fn running(&self, view: &View) -> Option<&Revision> {
-        let rollout = self.rollout.as_ref();
-        let update = rollout.filter(|it| it.phase != Phase::TakenBack);
+        let update = self.unfinished().filter(|it| it.phase != Phase::TakenBack);
         update
             .map(|it| &it.revision)
             .filter(|it| it.pods(view).any(|pod| pod.ready))
-            .or(self.working.as_ref())
+            .or_else(|| self.reached())
     }
 
-    /// The image of the working revision, while an update has failed.
+    /// The image of the working revision, while an update has failed or cannot begin.
     pub fn image_after_failure(&self) -> Option<&str> {
-        self.rollout.as_ref()?.failure.as_ref()?;
-        self.working.as_ref()?.image()
+        let rollout = self.unfinished()?;
+        let is_held_up = rollout.failure.is_some() || rollout.revision.obstacle.is_some();
+        self.working.as_ref().filter(|_| is_held_up)?.image()
     }
 
     /// The working revision, and that of the update.
@@ -161,27 +139,55 @@ impl Revisions {
         self.working.iter().chain(update)
     }
 
-    /// Tells the plan when it must restart no pod. `present` is as in [`Facts`].
+    /// Whether the members run a template, or have begun to, so that it needs no further approval.
+    pub fn is_approved(&self, built: &str) -> bool {
+        let update = self.unfinished().map(|it| &it.revision);
+        let mut revisions = self.reached().into_iter().chain(update);
+        revisions.any(|it| it.built == built)
+    }
+
+    /// Tells the plan which pods it may restart. `present` is as in [`Facts`].
     pub fn restrain(&self, view: &mut View, present: Option<&str>) {
-        let Some(rollout) = &self.rollout else { return };
+        let (Some(rollout), Some(offered)) = (self.unfinished(), self.offered()) else {
+            return;
+        };
+        let update = &rollout.revision;
 
         let mut pods = view.pods.iter();
         // A pod on a lost Node has a diagnosis, and may never end.
         let ending = pods.find(|it| it.terminating && it.diagnosis.is_none());
-        view.restarts_wait = match (&rollout.phase, ending) {
-            (Phase::Trial(pod), _) => Some(format!("{pod} is updated, but not ready yet")),
-            (Phase::Awaited(pod), _) => Some(format!("{pod} does not exist yet")),
-            (Phase::Offered, Some(pod)) => Some(format!("{} is terminating", pod.name)),
-            _ if present != self.offered().map(|it| it.built.as_str()) => {
-                Some("the StatefulSet does not have the right pod template yet".to_owned())
-            }
-            _ => None,
+        let not_installed = (present != Some(&offered.built))
+            .then(|| "the StatefulSet does not have the right pod template yet".to_owned());
+
+        // A stranded pod of the update makes that fail. Any other one is repaired first.
+        let stranded = view
+            .pods
+            .iter()
+            .filter(|it| it.outdated && !update.is_of(it) && health::is_stranded(view, it));
+        let stranded: Vec<i32> = stranded.map(|it| it.ordinal).collect();
+        let has_destination = match rollout.phase {
+            Phase::TakenBack => offered.built != update.built,
+            _ => update.obstacle.is_none(),
         };
 
-        // The StatefulSet has the working template, but its pods are still to be updated.
-        if matches!(rollout.phase, Phase::Trial(_)) {
-            for pod in &mut view.pods {
-                pod.outdated = !rollout.revision.is_of(pod);
+        if !has_destination {
+            view.restarts_wait = not_installed;
+            view.restart_only(|pod| offered.obstacle.is_none() && pod.is_dead());
+        } else if !stranded.is_empty() && ending.is_none() {
+            view.restarts_wait = not_installed;
+            view.restart_only(|pod| stranded.contains(&pod.ordinal));
+        } else {
+            view.restarts_wait = match (&rollout.phase, ending) {
+                (Phase::Trial(pod), _) => Some(report::doubt(pod, view.named(pod))),
+                (Phase::Awaited(pod), _) => Some(format!("{pod} does not exist yet")),
+                (Phase::Offered, Some(pod)) => Some(format!("{} is terminating", pod.name)),
+                _ => not_installed,
+            };
+            // The StatefulSet has the working template, but its pods are still to be updated.
+            if matches!(rollout.phase, Phase::Trial(_)) {
+                for pod in &mut view.pods {
+                    pod.outdated = !update.is_of(pod);
+                }
             }
         }
     }
@@ -190,43 +196,37 @@ impl Revisions {
     #[must_use]
     pub fn advance(mut self, mut desired: Revision, facts: Facts<'_>) -> Self {
         self.learn_label(facts);
-        self.promote(facts.view);
+        self.promote(&desired, facts);
         if !self.can_return(facts) {
             return Self::default();
         }
 
         let same = self.known().find(|it| it.built == desired.built);
         desired.label = same.and_then(|it| it.label.clone());
-        let is_desired = |it: &Revision| it.built == desired.built;
-        match self.rollout.take() {
-            _ if self.working.as_ref().is_some_and(is_desired) => self.working = Some(desired),
-            Some(mut rollout) if is_desired(&rollout.revision) => {
+        let is_update = |it: &&mut Revision| it.built != desired.built;
+        let Some(working) = self.working.as_mut().filter(is_update) else {
+            (self.working, self.rollout) = (Some(desired), None);
+            return self;
+        };
+
+        for revision in [&mut *working, &mut desired] {
+            let missing = facts.missing.get(&revision.built);
+            revision.obstacle = missing.cloned().map(Obstacle::Missing);
+        }
+        match &mut self.rollout {
+            Some(rollout) if rollout.revision.built == desired.built => {
                 rollout.revision = desired;
-                rollout.advance(facts);
-                self.rollout = Some(rollout);
+                rollout.advance(working, facts);
             }
-            _ => self.rollout = Some(Rollout::new(desired, facts.now)),
+            other => *other = Some(Rollout::new(desired, facts.now)),
         }
         self
     }
 
-    /// The API server has refused the offered update in a dry run. `before` is the knowledge before
-    /// [`Self::advance`].
-    pub fn refuse(&mut self, before: &Self, message: String, facts: Facts<'_>) {
-        let Some(rollout) = &mut self.rollout else {
-            return;
-        };
-
-        let paused = before.rollout.as_ref();
-        let paused = paused.filter(|it| it.phase == Phase::TakenBack);
-        match (paused, &mut rollout.failure) {
-            // A retry that fails in the dry run has cost nothing, so the next one stays due.
-            (Some(paused), Some(failure)) => {
-                failure.message = message;
-                (rollout.phase, rollout.since) = (Phase::TakenBack, paused.since);
-            }
-            _ => rollout.take_back(message, false, facts),
-        }
+    /// The update, if new pods are about to get it. A dry run should come first.
+    pub fn to_check(&mut self) -> Option<&mut Revision> {
+        let rollout = self.rollout.as_mut()?;
+        (rollout.completed.is_none() && rollout.is_trusted()).then_some(&mut rollout.revision)
     }
 
     fn learn_label(&mut self, facts: Facts<'_>) {
@@ -238,15 +238,17 @@ impl Revisions {
         }
     }
 
-    /// Makes the update the working revision if all voters run it, or if it changes no pod.
-    fn promote(&mut self, view: &View) {
+    /// Makes the update the working revision if it has lasted, or if it changes no pod.
+    fn promote(&mut self, desired: &Revision, facts: Facts<'_>) {
         let former = self.working.as_ref().and_then(|it| it.label.as_ref());
         let is_done = |rollout: &mut Rollout| {
             let revision = &rollout.revision;
-            let runs = |name: &str| revision.pods(view).any(|it| it.name == name && it.ready);
-            let all_run = |group: Group| group.voters().all(|it| it.is_healthy() && runs(&it.name));
-            let is_same = former.is_some() && former == revision.label.as_ref();
-            is_same || view.group().is_some_and(all_run)
+            let changes_no_pod = former.is_some() && former == revision.label.as_ref();
+            // The failure of the next edit must not undo this one.
+            let is_superseded = rollout.completed.is_some()
+                && revision.built != desired.built
+                && !revision.pods(facts.view).any(health::has_just_restarted);
+            changes_no_pod || is_superseded || rollout.has_passed_probation(facts.now)
         };
         if let Some(done) = self.rollout.take_if(is_done) {
             self.working = Some(done.revision);
@@ -285,174 +287,5 @@ impl Revision {
     fn pods<'a>(&self, view: &'a View) -> impl Iterator<Item = &'a Pod> {
         let pods = view.pods.iter();
         pods.filter(|it| self.is_of(it) && !it.terminating)
-    }
-}
-
-impl Rollout {
-    /// An update that begins now.
-    pub const fn new(revision: Revision, now: i64) -> Self {
-        Self {
-            revision,
-            phase: Phase::Offered,
-            since: now,
-            failure: None,
-        }
-    }
-
-    fn advance(&mut self, facts: Facts<'_>) {
-        if self.phase == Phase::TakenBack {
-            if self.may_retry(facts) {
-                self.enter(Phase::Offered, facts.now);
-            }
-            return;
-        }
-
-        let view = facts.view;
-        let in_doubt = self.revision.pods(view).find(|it| is_in_doubt(view, it));
-        let ordinals = (0..view.replicas).filter(|it| view.pod(*it).is_none());
-        let mut missing = ordinals.map(|it| facts.names.pod(it));
-        let phase = match (in_doubt, missing.find(|it| view.may_be_member(it))) {
-            (Some(pod), _) => Phase::Trial(pod.name.clone()),
-            (None, Some(pod)) => Phase::Awaited(pod),
-            (None, None) => Phase::Offered,
-        };
-        self.enter(phase, facts.now);
-
-        if let Some(message) = self.find_failure(facts) {
-            self.take_back(message, true, facts);
-        }
-    }
-
-    fn find_failure(&self, facts: Facts<'_>) -> Option<String> {
-        let view = facts.view;
-        let mut pods = self.revision.pods(view);
-        if let Some(pod) = pods.find(|it| it.containers == Containers::Failing) {
-            return Some(explain(
-                &pod.name,
-                pod.diagnosis.as_ref(),
-                "it cannot start",
-            ));
-        }
-
-        match &self.phase {
-            Phase::Awaited(pod) if self.has_lasted(CREATION_TIMEOUT, facts.now) => {
-                let diagnosis = view.creation_diagnosis.as_ref();
-                Some(explain(pod, diagnosis, "it was not created"))
-            }
-            Phase::Trial(name) => {
-                let pod = view.named(name)?;
-                let is_late = self.has_lasted(start_timeout(view, pod)?, facts.now);
-                is_late.then(|| explain(name, pod.diagnosis.as_ref(), "it has not become ready"))
-            }
-            _ => None,
-        }
-    }
-
-    fn take_back(&mut self, message: String, has_cost_pod: bool, facts: Facts<'_>) {
-        let before = self.failure.take().unwrap_or_default();
-        self.failure = Some(Failure {
-            message,
-            count: before.count.saturating_add(1),
-            generation: facts.generation,
-            has_cost_pod: before.has_cost_pod || has_cost_pod,
-        });
-        self.enter(Phase::TakenBack, facts.now);
-    }
-
-    fn may_retry(&self, facts: Facts<'_>) -> bool {
-        let Some(failure) = &self.failure else {
-            return true;
-        };
-
-        let pause = backoff::delay(FIRST_PAUSE, MAX_PAUSE, failure.count.saturating_sub(1));
-        let is_due = facts.generation != failure.generation || self.has_lasted(pause, facts.now);
-        // A pod may have started late, while a policy has refused its return.
-        let mut left = facts.view.pods.iter().filter(|it| self.revision.is_of(it));
-        let is_repaired = left.all(|it| it.ready && !it.terminating);
-        let is_harmless = !failure.has_cost_pod || can_spare_pod(facts.view);
-        is_due && facts.is_window_open && is_repaired && is_harmless
-    }
-
-    fn enter(&mut self, phase: Phase, now: i64) {
-        if self.phase != phase {
-            (self.phase, self.since) = (phase, now);
-        }
-    }
-
-    fn has_lasted(&self, time: Duration, now: i64) -> bool {
-        u64::try_from(now - self.since).is_ok_and(|it| it >= time.as_secs())
-    }
-}
-
-/// Whether a pod of the update has yet to show that its template works.
-fn is_in_doubt(view: &View, pod: &Pod) -> bool {
-    // The outdated voters may be what keeps a new member from getting a Node, or from joining.
-    if !view.may_be_member(&pod.name) {
-        return pod.node.is_none() && !pod.is_crowded_out();
-    }
-
-    // No pod becomes ready without a leader, and the update may be the remedy for the others.
-    let is_settled = |it: &Pod| it.diagnosis.is_some() || (it.node.is_some() && !it.terminating);
-    let is_lasting_outage = view.group().is_none()
-        && (0..view.replicas).all(|ordinal| match view.pod(ordinal) {
-            Some(pod) => is_settled(pod),
-            None => view.creation_diagnosis.is_some(),
-        });
-    pod.node.is_none() || !(pod.ready || is_lasting_outage)
-}
-
-/// How long a pod may stay in doubt. A member that catches up has no limit.
-fn start_timeout(view: &View, pod: &Pod) -> Option<Duration> {
-    let group = view.group();
-    let member = group.as_ref().and_then(|it| it.member_in(pod));
-    let is_needed = group.is_none() && view.pods.iter().any(Pod::answers_as_member);
-    let has_never_started = !pod.running && pod.containers == Containers::Sound;
-
-    match pod.is_unschedulable() {
-        true if is_needed => Some(Duration::ZERO),
-        true => Some(SCHEDULING_TIMEOUT),
-        false if is_needed && has_never_started => Some(OUTAGE_TIMEOUT),
-        false if member.is_some_and(|it| it.reachable && !it.caught_up) => None,
-        false => Some(START_TIMEOUT),
-    }
-}
-
-/// Whether another failed pod would cost no quorum.
-fn can_spare_pod(view: &View) -> bool {
-    // The working revision fails for this pod too. It gets the update first, which may be its
-    // remedy.
-    let is_broken = |pod: Option<&Pod>| match pod {
-        Some(pod) => pod.containers == Containers::Failing || pod.is_unschedulable(),
-        None => view.creation_diagnosis.is_some(),
-    };
-
-    if view.hibernated {
-        return false;
-    }
-    let Some(group) = view.group() else {
-        let broken = (0..view.replicas).filter(|it| is_broken(view.pod(*it)));
-        return usize::try_from(view.replicas).is_ok_and(|all| 2 * broken.count() > all);
-    };
-
-    let is_ready = |pod: &Pod| pod.ready && !pod.terminating;
-    let are_well = group.voters().all(|voter| {
-        let pod = view.named(&voter.name);
-        (voter.is_healthy() && pod.is_some_and(is_ready)) || is_broken(pod)
-    });
-    let voters = group.voters().count();
-    let is_shrinking = usize::try_from(view.desired).is_ok_and(|desired| desired < voters);
-    match voters {
-        0 | 1 => false,
-        _ if is_shrinking => false,
-        // One of them gives up its vote before it is restarted.
-        2 => are_well && join_is_stuck(view, &group),
-        _ => are_well,
-    }
-}
-
-fn explain(pod: &str, diagnosis: Option<&Diagnosis>, otherwise: &str) -> String {
-    match diagnosis {
-        Some(it) => format!("{}: {}", it.reason, pod_message(pod, &it.message)),
-        None => pod_message(pod, &format!("{otherwise}; see `kubectl get events`")),
     }
 }

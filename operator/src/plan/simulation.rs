@@ -3,6 +3,8 @@
 //! histories.
 
 mod edits;
+mod pods;
+mod remedies;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,11 +12,12 @@ use std::time::Duration;
 use proptest::prelude::*;
 use xmpp_node_api::status::NodeId;
 
-use self::edits::{TICK, Template};
+use self::pods::{Fault, TICK, Template};
 use super::revision::Revisions;
 use super::tests::{names, node, pod};
 use super::*;
-use crate::members::view::Volume;
+use crate::members::view::{Containers, Volume};
+use crate::model::Failures;
 
 /// A pod of the model. Its volume outlives it.
 #[derive(Clone, Debug, Default)]
@@ -27,6 +30,15 @@ struct Slot {
     template: usize,
     /// Ticks since its creation.
     age: u64,
+    /// The pod's containers have run before.
+    has_started: bool,
+    restarts: u32,
+    /// Ticks for which its containers have run since their last start.
+    ran: u64,
+    /// The pod's last crash has followed another one.
+    is_looping: bool,
+    /// Ticks for which it has not been ready.
+    unready: u64,
     /// The operator has reconciled since the pod's creation.
     was_seen: bool,
     replace: bool,
@@ -59,6 +71,12 @@ struct Model {
     is_window_open: bool,
     /// The operator keeps revisions, and makes dry runs.
     has_revisions: bool,
+    /// The rules about wrong edits are checked.
+    has_rules: bool,
+    /// The templates that have ever lost their Secret or their image, and when the last one did.
+    damaged: BTreeSet<usize>,
+    changed_at: i64,
+    failures: Failures,
     revisions: Revisions,
     now: i64,
 }
@@ -80,6 +98,10 @@ impl Model {
             generation: 1,
             is_window_open: true,
             has_revisions: true,
+            has_rules: true,
+            damaged: BTreeSet::new(),
+            changed_at: -3600,
+            failures: Failures::default(),
             revisions: Revisions::default(),
             now: 0,
         }
@@ -125,24 +147,17 @@ impl Model {
             if !slot.exists {
                 self.create(ordinal);
             }
-
-            let slot = &mut self.slots[ordinal];
-            slot.age += 1;
-            if !slot.exists || (!slot.up && self.templates[slot.template].fault.is_some()) {
-                continue;
+            if self.slots[ordinal].exists {
+                self.run_pod(ordinal);
             }
-            slot.found = slot.found.saturating_sub(1);
-            if slot.away > 0 {
-                slot.away -= 1;
-            } else if !slot.up {
-                slot.up = true;
-                if slot.id.is_none() {
-                    slot.id = Some(self.next_id);
-                    self.next_id += 1;
-                }
+        }
+        for at in 0..self.slots.len() {
+            let slot = &self.slots[at];
+            self.slots[at].unready = if self.is_ready(slot) {
+                0
             } else {
-                slot.caught_up = true;
-            }
+                slot.unready + 1
+            };
         }
         if !self.quorum() {
             self.leader = None;
@@ -155,11 +170,16 @@ impl Model {
         }
     }
 
-    fn crash(&mut self, at: usize) {
-        let slot = &mut self.slots[at];
-        if slot.up {
-            (slot.up, slot.caught_up, slot.away) = (false, false, 3);
-        }
+    fn is_ready(&self, slot: &Slot) -> bool {
+        let member = slot.id.and_then(|id| self.group.get(&id));
+        let is_reached = member.is_some_and(|(_, votes)| *votes || self.reaches(slot));
+        slot.up && is_reached && self.quorum()
+    }
+
+    /// Whether the leader reaches the member in a pod.
+    fn reaches(&self, slot: &Slot) -> bool {
+        let leader = self.leader.and_then(|id| self.holder(id));
+        !self.is_isolated(slot) && !leader.is_some_and(|it| self.is_isolated(it))
     }
 
     fn view(&self) -> View {
@@ -169,6 +189,7 @@ impl Model {
             record: self.record.clone(),
             revision: Some(self.present.to_string()),
             creation_diagnosis: self.creation_diagnosis(),
+            failures: self.failures.clone(),
             ..View::default()
         };
         for (ordinal, slot) in self.slots.iter().enumerate() {
@@ -185,8 +206,7 @@ impl Model {
             }
             let mut pod = pod(ordinal);
             self.describe(slot, &mut pod);
-            let is_member = slot.id.is_some_and(|id| self.group.contains_key(&id));
-            pod.ready = slot.up && is_member && self.quorum();
+            pod.ready = self.is_ready(slot);
             pod.replace = slot.replace;
             pod.running = slot.up;
             pod.serving = !slot.hidden;
@@ -200,7 +220,7 @@ impl Model {
                     .filter(|(other, _)| member.is_some() && **other != id);
                 let peers: Vec<_> = peers
                     .map(|(other, (ordinal, votes))| {
-                        let holder = self.holder(*other);
+                        let holder = self.holder(*other).filter(|it| *votes || self.reaches(it));
                         let caught_up = holder.is_some_and(|slot| slot.caught_up);
                         (
                             names().pod(*ordinal as i32),
@@ -228,6 +248,17 @@ impl Model {
     /// Does what the plan says, as nodes and Kubernetes would.
     fn execute(&mut self, plan: &Plan) {
         self.replicas = plan.replicas;
+        if let Step::Join { pod, .. } = &plan.step
+            && let slot = &self.slots[Self::ordinal(pod)]
+            && !self.reaches(slot)
+        {
+            // The attempt leaves a learner behind.
+            let id = slot.id.expect("it answered");
+            self.group.insert(id, (Self::ordinal(pod), false));
+            return self.failures.failed(&plan.step);
+        }
+
+        self.failures.passed(&plan.step);
         match &plan.step {
             Step::Rest | Step::Wait(_) | Step::Shrink => {}
             Step::Initialize { pod } => {
@@ -287,7 +318,10 @@ impl Model {
             }
             Step::Restart { pod, .. } | Step::Replace { pod, .. } => {
                 let is_admitted = self.admits(self.present, Self::ordinal(pod));
-                assert!(is_admitted, "its replacement is refused: {plan:?}");
+                assert!(
+                    is_admitted || !self.has_rules,
+                    "its replacement is refused: {plan:?}"
+                );
 
                 let slot = &mut self.slots[Self::ordinal(pod)];
                 let wiped = matches!(plan.step, Step::Replace { .. });
@@ -304,13 +338,20 @@ impl Model {
     fn reconcile(&mut self) -> Step {
         let mut view = self.view();
         let has_changed = self.revise(&mut view);
-        let mut plan = plan(&names(), &view);
+        let plan = plan(&names(), &view);
         self.slots.iter_mut().for_each(|it| it.was_seen = it.exists);
 
+        if plan.replicas < self.replicas {
+            let last = usize::try_from(plan.replicas).expect("positive");
+            let voter = self.group.values().find(|(at, _)| *at >= last);
+            assert_eq!(voter, None, "a member's pod is taken: {plan:?}");
+        }
+
         let is_refused = matches!(&plan.step, Step::Restart { pod, .. } | Step::Replace { pod, .. }
-            if self.has_revisions && !self.admits(self.present, Self::ordinal(pod)));
+            if self.has_revisions && !self.may_delete(Self::ordinal(pod)));
         if has_changed || is_refused {
-            plan.step = Step::Wait(Waiting::Controllers);
+            self.replicas = plan.replicas;
+            return Step::Wait(Waiting::Controllers);
         }
 
         let (before, voters) = (self.quorum(), self.voters().len());
@@ -349,11 +390,6 @@ impl Model {
                 "a second member goes down: {plan:?}\n{self:#?}"
             );
         }
-        if plan.replicas < self.replicas {
-            let last = usize::try_from(plan.replicas).expect("positive");
-            let voter = self.group.values().find(|(at, _)| *at >= last);
-            assert_eq!(voter, None, "a member's pod is taken: {plan:?}");
-        }
         self.execute(&plan);
         if before && !(voters == 1 && stops.is_some()) {
             assert!(
@@ -365,14 +401,16 @@ impl Model {
     }
 
     fn settle(&mut self) {
-        for _ in 0..400 {
+        for pass in 0..1000 {
+            // The longest pause before a retry passes.
+            self.now += if pass % 250 == 249 { 6 * 3600 } else { 0 };
             self.tick();
             let step = self.reconcile();
             let still = self
                 .slots
                 .iter()
                 .all(|slot| !slot.exists || (slot.up && slot.caught_up));
-            if step == Step::Rest && still && self.revisions.rollout.is_none() {
+            if step == Step::Rest && still && self.revisions.unfinished().is_none() {
                 let voters: BTreeSet<usize> = self
                     .group
                     .values()
@@ -397,7 +435,7 @@ impl Model {
             }
         }
         panic!(
-            "no rest after 400 passes: {:?}\n{self:#?}",
+            "no rest after 1000 passes: {:?}\n{self:#?}",
             plan(&names(), &self.view())
         );
     }
@@ -529,7 +567,7 @@ proptest! {
         for event in events {
             match event {
                 Event::Nothing => {}
-                Event::Crash(at) => model.crash(at),
+                Event::Crash(at) => model.slots[at].crash(),
                 // A volume may be lost where the others can do without; else all would be lost,
                 // which is no plan's fault.
                 Event::Wipe(at) if model.slots[at].up => {

@@ -7,7 +7,7 @@ use xmpp_node_api::testing::sample;
 use xmpp_node_api::time::Timestamp;
 
 use super::*;
-use crate::members::view::Volume;
+use crate::members::view::{Containers, Volume};
 use crate::model::Diagnosis;
 
 mod mishaps;
@@ -31,6 +31,9 @@ pub(crate) fn pod(ordinal: i32) -> Pod {
         age: std::time::Duration::ZERO,
         revision: None,
         containers: Containers::Sound,
+        restarts: 0,
+        since_restart: None,
+        unready_for: std::time::Duration::ZERO,
         outdated: false,
         terminating: false,
         serving: true,

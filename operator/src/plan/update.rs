@@ -199,7 +199,7 @@ impl Running<'_> {
         let given = cluster.annotations.get(UPDATE);
 
         // A revision that has worked or was begun must not wait for a second approval.
-        let is_known = self.revisions.known().any(|it| it.built == built);
+        let is_known = self.revisions.is_approved(built);
         let is_approved = is_known || given.is_some_and(|given| given == id);
 
         // No approval makes nodes start with data or a configuration that they cannot read.

@@ -44,6 +44,8 @@ mod records;
 mod restored;
 #[cfg(target_os = "linux")]
 mod reverts;
+#[cfg(target_os = "linux")]
+mod revisions;
 mod server;
 #[cfg(target_os = "linux")]
 mod settings;

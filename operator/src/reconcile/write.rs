@@ -29,7 +29,7 @@ mod step;
 use self::objects::conflicts::defers_to_other_operator;
 use self::objects::volumes;
 use super::{Done, ReconcileContext, Reconciler, Result};
-use crate::model::condition::table::UPDATE_FAILED;
+use crate::model::condition::table::is_about_update;
 use crate::model::{Plan, Step, Waiting};
 
 impl Reconciler {
@@ -63,15 +63,15 @@ impl Reconciler {
 
         done.note(self.withdraw_host_names(ctx).await)?;
         let mut built = self.build(ctx, &plan, secrets);
-        let revisions = Box::pin(self.revise(ctx, &mut built.objects)).await;
-        let failure = revisions.failure_message();
-        let plan = match failure {
+        let (revisions, problem) = Box::pin(self.revise(ctx, &mut built.objects, done)).await?;
+        done.lagging = revisions.lagging(&ctx.view);
+        let plan = match problem {
             Some(_) => plan.after_failed_update(),
             None => plan,
         };
         built.refused = built
             .refused
-            .or_else(|| failure.map(|it| (UPDATE_FAILED.to_owned(), it)));
+            .or_else(|| problem.map(|it| (it.reason.to_owned(), it.message)));
         volumes::note_claim_template(ctx, &mut built.objects);
         signals::add(ctx, &mut built.objects);
         let plan = match built.stops_members {
@@ -139,7 +139,7 @@ impl Reconciler {
         }
 
         // A refused return to the working revision is the more urgent news.
-        let failed_update = done.refused.take_if(|it| it.0 == UPDATE_FAILED);
+        let failed_update = done.refused.take_if(|it| is_about_update(&it.0));
         let taken = done.note(self.take_step(ctx, plan.clone()).await);
         done.refused = done.refused.take().or(failed_update);
         let taken = taken?;

@@ -93,6 +93,7 @@ impl World {
             volumes: self.volumes.clone(),
             dns: self.dns.clone(),
             update: self.update.clone(),
+            lagging: Vec::new(),
             rotating: BTreeMap::new(),
             backup_findings: BackupFindings::default(),
             jitsi_predates_chart: false,

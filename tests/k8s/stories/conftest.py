@@ -30,7 +30,7 @@ from tiers import Tiers  # noqa: E402
 
 #: These files take longest. They begin first, so that the others fill the gaps.
 LONGEST = [
-    "test_wrong_edits", "test_faults", "test_lasting", "test_bridges", "test_users", "test_operator", "test_updates",
+    "test_take_backs", "test_wrong_edits", "test_faults", "test_lasting", "test_bridges", "test_users", "test_operator", "test_updates",
     "test_restarts", "test_backups", "test_local", "test_quick_start",
 ]
 

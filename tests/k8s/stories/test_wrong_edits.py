@@ -23,7 +23,7 @@ class Edit(NamedTuple):
     spec: dict
     #: What the status must quote.
     error: str
-    #: The API server refuses its pods, so it costs none.
+    #: The operator sees the fault before it stops a pod.
     is_refused: bool = False
 
 
@@ -37,7 +37,7 @@ EDITS = {
     "image": Edit({"image": "localhost:1/xmpp-node:not-pushed"}, "localhost:1/xmpp-node:not-pushed"),
     "crash": Edit({"podTemplate": {"spec": {"initContainers": [FAILING]}}}, "container main"),
     "node": Edit({"podTemplate": {"spec": {"nodeSelector": {"pool": "none"}}}}, "Unschedulable"),
-    "mount": Edit({"podTemplate": {"spec": MOUNTING}}, 'secret "typo" not found'),
+    "mount": Edit({"podTemplate": {"spec": MOUNTING}}, "Secret typo does not exist", is_refused=True),
     "quota": Edit({"resources": {"limits": {"memory": "2Gi"}}}, "exceeded quota", is_refused=True),
     "policy": Edit({"podTemplate": {"spec": {"containers": [container("tools", securityContext={})]}}}, "PodSecurity", is_refused=True),
 }
@@ -67,7 +67,7 @@ def reverted(cluster: Cluster) -> Iterator[None]:
 
 
 def has_failed(cluster: Cluster) -> bool:
-    return cluster.condition("Reconciled")["reason"] == "UpdateFailed"
+    return cluster.condition("Reconciled")["reason"] in ("UpdateFailed", "UpdateWaits")
 
 
 def revisions(cluster: Cluster) -> list[str]:

@@ -103,6 +103,8 @@ fn pod(
     let is_closed =
         meta.deletion_timestamp.is_none() && matches!(answer, Some(Ok(node)) if node.draining);
 
+    let (restarts, since_restart) = pod_diagnosis::of_restarts(found, now);
+
     Some(Pod {
         ordinal,
         uid: meta.uid.clone().unwrap_or_default(),
@@ -124,6 +126,9 @@ fn pod(
             Some(_) => Containers::Failing,
             None => pod_diagnosis::of_containers(found),
         },
+        restarts,
+        since_restart,
+        unready_for: pod_diagnosis::unready_for(found, now),
         ready: is_ready(found),
         rescued,
         replace: claim_deleted

@@ -49,10 +49,17 @@ const ROLLED_OUT: Effect = BlockedAtRest(SignedDuration::from_mins(5));
 pub const STARTING: &str = "Starting";
 /// Reason of `Degraded` if the members are well, but the cluster is stalled.
 pub const SPEC_NOT_APPLIED: &str = "SpecNotApplied";
-/// Reason of `Reconciled` if an update of the pods was taken back.
+/// Reason of `Reconciled` if an update of the pods has failed, or is refused.
 pub const UPDATE_FAILED: &str = "UpdateFailed";
+/// Reason of `Reconciled` if the pods of an update would lack an object.
+pub const UPDATE_WAITS: &str = "UpdateWaits";
 /// Reason of a scheduled Job that is overdue because the cluster was hibernated.
 pub const CATCHING_UP: &str = "CatchingUp";
+
+/// Whether this reason of `Reconciled` is about an update of the pods.
+pub fn is_about_update(reason: &str) -> bool {
+    [UPDATE_FAILED, UPDATE_WAITS].contains(&reason)
+}
 
 /// The exceptions of all types that say whether a part of the spec is applied.
 pub const COMMON: &[Exception] = &[
@@ -97,6 +104,7 @@ const CLUSTER: &[Row] = &[
         ("False", "ImageTooOld", REFUSED),
         ("False", "OtherDomain", REFUSED),
         ("False", UPDATE_FAILED, REFUSED),
+        ("False", UPDATE_WAITS, AWAITED),
         ("False", "NeedsUpdate", ROLLED_OUT),
         ("False", "Paused", Unready),
     ]),

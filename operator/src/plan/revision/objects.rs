@@ -1,19 +1,20 @@
 //! Reads revisions from the StatefulSet and from the ConfigMap of the configuration, and writes
-//! them there.
+//! them there. [`Revisions`] are a key of that ConfigMap.
 //!
-//! [`Revisions`] are a key of that ConfigMap. So they change together with the files.
+//! A member reads its files again whenever its container restarts, so they must not change under
+//! it. The first revision of a cluster has its files in the shared ConfigMap. A revision with other
+//! files gets a ConfigMap of its own, which its pods mount over the shared one.
 
-use std::collections::BTreeSet;
-
+use k8s_openapi::api::core::v1::PodSpec;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use toml::Table;
 
 use super::{Phase, Revision, Revisions};
-use crate::api::{Object, covers, hash, to_json};
-use crate::build::{CONFIGURATION, TRUSTED_CA};
+use crate::api::needs::Needs;
+use crate::api::{Object, hash, to_json};
+use crate::build::{CONFIG_VOLUME, CONFIGURATION, TRUSTED_CA, parts};
 use crate::members::view::View;
-use crate::model::names::CONTAINER;
+use crate::model::names::{CONTAINER, variant};
 use crate::plan::update::{ASKED, BUILT, without_nulls};
 
 /// Key of the ConfigMap.
@@ -36,23 +37,82 @@ impl Revisions {
         own.map(|it| it.revisions).unwrap_or_default()
     }
 
-    /// Gives `set` and `config` the offered revision, and stores all knowledge in `config`.
-    pub fn install(&self, set: &mut Object, config: &mut Object, view: &View, owner: &str) {
+    /// Returns the ConfigMap that a built StatefulSet needs for its own files, if any, and makes
+    /// its pods mount that. `present` is the StatefulSet that exists.
+    ///
+    /// The template has been hashed by now, so the place of its files never causes an update.
+    pub fn separate_files(
+        &self,
+        set: &mut Object,
+        config: &Object,
+        present: Option<&Object>,
+        view: &View,
+    ) -> Option<Object> {
+        let built = Revision::id_of(set);
+        let mut template = set.raw_pod_template().clone();
+        let present = present.filter(|it| Revision::id_of(it) == built);
+        let running = self
+            .known()
+            .find(|it| it.built == built && it.pods(view).count() > 0);
+        let in_use = (present.map(Object::raw_pod_template)).or(running.map(|it| &it.template));
+
+        let needs_own = match (in_use, &self.working) {
+            _ if own_files(&template).is_some() => true,
+            (Some(same), _) => own_files(same).is_some(),
+            (None, Some(working)) => {
+                own_files(&working.template).is_some()
+                    || configuration(&working.template) != configuration(&template)
+            }
+            (None, None) => false,
+        };
+        if !needs_own {
+            return None;
+        }
+
+        let name = variant(config.name(), configuration(&template));
+        let volumes = template["spec"]["volumes"].as_array_mut()?;
+        let volume = volumes.iter_mut().find(|it| it["name"] == CONFIG_VOLUME)?;
+        // Of two sources with the same key, the kubelet takes the later one.
+        let sources = [config.name(), &name].map(|it| json!({ "configMap": { "name": it } }));
+        *volume = json!({ "name": CONFIG_VOLUME, "projected": { "sources": sources } });
+        set.set_raw_pod_template(template);
+
+        let mut metadata = config.meta().clone();
+        metadata.name = Some(name);
+        Some(parts::config_map(metadata, start_files(config)))
+    }
+
+    /// Keeps the files in the shared ConfigMap as they are while a revision or one of the `pods`
+    /// has no others.
+    pub fn keep_shared_files<'a>(
+        &self,
+        config: &mut Object,
+        found: &Object,
+        mut pods: impl Iterator<Item = &'a PodSpec>,
+    ) {
+        let shares = |pod: &PodSpec| {
+            let mut volumes = pod.volumes.iter().flatten();
+            volumes.any(|it| it.name == CONFIG_VOLUME && it.projected.is_none())
+        };
+        if pods.any(shares) || self.known().any(|it| own_files(&it.template).is_none()) {
+            for (name, text) in start_files(found) {
+                config.set_data(&name, text.into());
+            }
+        }
+    }
+
+    /// Gives `set` the offered revision, and stores all knowledge in `config`.
+    pub fn install(&self, set: &mut Object, config: &mut Object, owner: &str) {
         let Some(offered) = self.offered() else {
             return;
         };
         offered.install_template(set);
-        offered.install_files(config);
 
-        // A member reads its file again whenever its container restarts.
-        let rollout = self.rollout.as_ref();
-        if let Some(rollout) = rollout.filter(|it| matches!(it.phase, Phase::Trial(_))) {
-            for pod in rollout.revision.pods(view) {
-                let name = format!("{}.toml", pod.name);
-                if let Some(text) = rollout.revision.files.get(&name) {
-                    config.set_data(&name, text.as_str().into());
-                }
-            }
+        // The two revisions of an update that 0.8.0 has begun share one ConfigMap.
+        let mut rollout = self.rollout.iter();
+        let is_starting = rollout.any(|it| matches!(it.phase, Phase::Trial(_)));
+        if own_files(&offered.template).is_none() && !is_starting {
+            offered.install_files(config);
         }
 
         let stored = Stored {
@@ -84,50 +144,38 @@ impl Revisions {
             }
         }
     }
-
-    /// Explains a failed update.
-    pub fn failure_message(&self) -> Option<String> {
-        let (working, rollout) = self.working.as_ref().zip(self.rollout.as_ref())?;
-        let error = &rollout.failure.as_ref()?.message;
-        if working.has_later_files {
-            return Some(format!(
-                "the update has failed, and the former configuration is lost: {error}. \
-                 Correct or revert the edit before another pod restarts"
-            ));
-        }
-
-        let mut message = format!(
-            "the update has failed, so the members keep their former pods and configuration: {error}"
-        );
-        let missing = working.lacks(&rollout.revision);
-        if !missing.is_empty() {
-            message = format!("{message}. Not in force: {}", missing.join(", "));
-        }
-        Some(format!(
-            "{message}. Correct or revert the edit; the operator retries it while it can spare a \
-             voter. With fewer than three members, force a retry with a new annotation in \
-             spec.podTemplate"
-        ))
-    }
 }
 
 impl Revision {
     /// The revision that these objects have.
     pub fn of(set: &Object, config: &Object) -> Self {
-        let mut files = config.config_map_data().cloned().unwrap_or_default();
-        // The other keys are CAs and requests, which are no part of a revision.
-        files.retain(|name, _| name.ends_with(".toml"));
-
-        let template = without_nulls(set.raw_pod_template());
         Self {
             built: Self::id_of(set),
             asked: set.annotation(ASKED).unwrap_or_default().to_owned(),
-            label: None,
+            ..Self::with_files(config, without_nulls(set.raw_pod_template()))
+        }
+    }
+
+    fn with_files(config: &Object, template: Value) -> Self {
+        let mut files = start_files(config);
+        let trusted_cas = files.remove(TRUSTED_CA).map(|it| hash(&it.into()));
+        Self {
             template,
             files,
-            trusted_cas: config.text(TRUSTED_CA).map(|it| hash(&it.into())),
-            has_later_files: false,
+            trusted_cas,
+            ..Self::default()
         }
+    }
+
+    /// The ConfigMap with the files of a StatefulSet, unless they are in the shared one.
+    pub fn own_files_of(set: &Object) -> Option<&str> {
+        own_files(set.raw_pod_template())
+    }
+
+    /// The objects that its pods need.
+    pub fn needs(&self) -> Needs {
+        let pod = serde_json::from_value(self.template["spec"].clone());
+        Needs::of(&pod.unwrap_or_default())
     }
 
     /// [`Self::built`] of the revision that a StatefulSet has.
@@ -139,23 +187,26 @@ impl Revision {
         )
     }
 
-    /// A former revision, of which only Kubernetes' ControllerRevision is left.
+    /// A former revision, of which only Kubernetes' ControllerRevision is left. `find` returns its
+    /// own ConfigMap by name, or else the shared one.
     #[must_use]
-    pub fn with_template_of(&self, controller_revision: &Object) -> Self {
+    pub fn with_template_of<'a>(
+        &self,
+        controller_revision: &Object,
+        find: impl Fn(Option<&str>) -> &'a Object,
+    ) -> Self {
         let data = &controller_revision.dynamic().data["data"];
         let mut template = without_nulls(&data["spec"]["template"]);
         template.as_object_mut().map(|it| it.remove("$patch"));
 
-        let configuration = |it: &Value| it["metadata"]["annotations"][CONFIGURATION].clone();
-        let has_later_files = configuration(&template) != configuration(&self.template);
+        let has_later_files = own_files(&template).is_none()
+            && own_files(&self.template).is_none()
+            && configuration(&template) != configuration(&self.template);
         Self {
             built: hash(&template),
-            asked: String::new(),
             label: Some(controller_revision.name().to_owned()),
-            template,
             has_later_files,
-            files: self.files.clone(),
-            trusted_cas: self.trusted_cas.clone(),
+            ..Self::with_files(find(own_files(&template)), template)
         }
     }
 
@@ -178,50 +229,30 @@ impl Revision {
         self.container()["image"].as_str()
     }
 
-    fn container(&self) -> &Value {
+    pub(super) fn container(&self) -> &Value {
         let containers = self.template["spec"]["containers"].as_array();
         let mut containers = containers.into_iter().flatten();
         let found = containers.find(|it| it["name"] == CONTAINER);
         found.unwrap_or(&Value::Null)
     }
+}
 
-    /// The start-up settings in which `update` differs, and the fields of its pods that concern
-    /// security.
-    fn lacks(&self, update: &Self) -> Vec<String> {
-        let security = |it: &Self| {
-            let pod = &it.template["spec"];
-            json!({
-                "image": it.image(),
-                "env": it.container()["env"],
-                "securityContext": [pod["securityContext"], it.container()["securityContext"]],
-                "serviceAccountName": pod["serviceAccountName"],
-                "trustedCA": it.trusted_cas.as_deref().unwrap_or_default(),
-            })
-        };
-        let (own, other) = (security(self), security(update));
-        let fields = other.as_object().into_iter().flatten();
-        let fields = fields.filter(|(name, value)| !covers(value, &own[name]));
+/// The keys that members read only at their start. The others are CAs and requests, which are no
+/// part of a revision.
+fn start_files(config: &Object) -> parts::StringMap {
+    let mut files = config.config_map_data().cloned().unwrap_or_default();
+    files.retain(|name, _| name.ends_with(".toml") || name == TRUSTED_CA);
+    files
+}
 
-        let (own, other) = (self.settings(), update.settings());
-        let keys: BTreeSet<_> = own.symmetric_difference(&other).map(|it| &it.0).collect();
-        fields.map(|it| it.0).chain(keys).cloned().collect()
-    }
+/// The hash of the files of a template.
+fn configuration(template: &Value) -> &str {
+    let hash = &template["metadata"]["annotations"][CONFIGURATION];
+    hash.as_str().unwrap_or_default()
+}
 
-    /// The keys of the first member's configuration, with their values as text.
-    fn settings(&self) -> BTreeSet<(String, String)> {
-        let text = self.files.values().next();
-        let all: Table = text.and_then(|it| it.parse().ok()).unwrap_or_default();
-
-        let mut settings = BTreeSet::new();
-        for (section, content) in all {
-            match content.as_table() {
-                Some(keys) => settings.extend(
-                    keys.iter()
-                        .map(|(key, value)| (format!("{section}.{key}"), value.to_string())),
-                ),
-                None => settings.extend([(section, content.to_string())]),
-            }
-        }
-        settings
-    }
+fn own_files(template: &Value) -> Option<&str> {
+    let mut volumes = template["spec"]["volumes"].as_array()?.iter();
+    let volume = volumes.find(|it| it["name"] == CONFIG_VOLUME)?;
+    volume["projected"]["sources"][1]["configMap"]["name"].as_str()
 }

@@ -2,50 +2,12 @@
 //!
 //! | Rule | Checked in |
 //! |---|---|
-//! | A template that fails on one voter reaches no second one. | [`Model::create`] |
+//! | A template that fails on one voter reaches no second one, if another can start. | [`Model::check_spread`] |
 //! | No pod is deleted whose replacement would be refused. | [`Model::execute`] |
-//! | A correct manifest leads to a ready cluster. | [`Model::settle`] |
+//! | From every state, a correct manifest leads to a ready cluster. | [`Model::settle`] |
 
 use super::*;
-use crate::model::Diagnosis;
-use crate::plan::revision::{Facts, Phase, Revision, oldest_running};
-
-/// Seconds between two ticks.
-pub(super) const TICK: u64 = 10;
-/// The sum of the sizes of all pods.
-const QUOTA: u32 = 8;
-
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Template {
-    pub(super) fault: Option<Fault>,
-    /// The template's share of the quota.
-    size: u32,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Fault {
-    Image,
-    Crash,
-    Unschedulable,
-    Policy,
-    /// The template's pods report no error, as with a volume that does not attach.
-    Hang,
-}
-
-impl Template {
-    pub(super) const CORRECT: Self = Self::sized(1);
-
-    const fn sized(size: u32) -> Self {
-        Self { fault: None, size }
-    }
-
-    const fn failing(fault: Fault) -> Self {
-        Self {
-            fault: Some(fault),
-            size: 1,
-        }
-    }
-}
+use crate::plan::revision::{Facts, Obstacle, Revision, oldest_running};
 
 impl Model {
     pub(super) fn edit(&mut self, template: Template) {
@@ -58,65 +20,31 @@ impl Model {
         self.generation += 1;
     }
 
-    /// Whether the API server accepts a pod of the template, in place of any at this ordinal.
-    pub(super) fn admits(&self, template: usize, ordinal: usize) -> bool {
-        let others = self.slots.iter().enumerate();
-        let others = others.filter(|(at, it)| *at != ordinal && it.exists);
-        let used: u32 = others.map(|(_, it)| self.templates[it.template].size).sum();
-        let Template { fault, size } = self.templates[template];
-        fault != Some(Fault::Policy) && used + size <= QUOTA
+    /// The checks before the deletion of a pod.
+    pub(super) fn may_delete(&self, at: usize) -> bool {
+        self.admits(self.present, at) && !(self.slots[at].up && self.lacks_secret(self.present))
     }
 
-    /// The StatefulSet's controller tries to create a pod.
-    pub(super) fn create(&mut self, ordinal: usize) {
-        if !self.admits(self.present, ordinal) {
-            return;
-        }
-
+    /// Checks the template with which a pod is about to be created.
+    pub(super) fn check_spread(&self, ordinal: usize) {
         let votes = |at: usize| self.group.values().any(|it| *it == (at, true));
         let mut others = self.slots.iter().enumerate();
         let has_failed = others.any(|(at, it)| {
-            let fails = it.exists && !it.up && self.templates[it.template].fault.is_some();
+            let fails = it.exists && it.obstacle(&self.templates).is_some();
             fails && it.was_seen && it.template == self.present && votes(at)
         });
+
+        // The operator learns that an image is gone, or has returned, only by trying it.
+        let working = self.revisions.working.as_ref();
+        let working = working.map_or(0, |it| it.built.parse().expect("a number"));
+        let has_fallback = !self.damaged.contains(&working)
+            && self.templates[working].fault.is_none()
+            && self.admits(working, ordinal);
+        let is_news = self.changed_at + 2 * TICK as i64 > self.now;
         assert!(
-            !(has_failed && votes(ordinal)),
+            !(self.has_rules && has_failed && votes(ordinal) && has_fallback && !is_news),
             "a failed template reaches a second voter\n{self:#?}"
         );
-
-        let slot = &mut self.slots[ordinal];
-        *slot = Slot {
-            exists: true,
-            away: 1,
-            id: slot.id,
-            template: self.present,
-            ..Slot::default()
-        };
-    }
-
-    /// What Kubernetes says about a pod.
-    pub(super) fn describe(&self, slot: &Slot, pod: &mut Pod) {
-        let fault = self.templates[slot.template].fault.filter(|_| !slot.up);
-        let (containers, reason) = match fault.filter(|_| slot.age > 1) {
-            Some(Fault::Image) => (Containers::Failing, Some("ImagePullBackOff")),
-            Some(Fault::Crash) => (Containers::Failing, Some("CrashLoopBackOff")),
-            Some(Fault::Unschedulable) => (Containers::Sound, Some("Unschedulable")),
-            None if !slot.up && slot.age > 2 => (Containers::Crashed, Some("CrashLoopBackOff")),
-            _ => (Containers::Sound, None),
-        };
-
-        pod.containers = containers;
-        pod.diagnosis = reason.map(diagnosis);
-        pod.machine = (fault != Some(Fault::Unschedulable)).then(|| "node".to_owned());
-        pod.age = Duration::from_secs(slot.age * TICK);
-        pod.revision = Some(slot.template.to_string());
-        pod.outdated = slot.template != self.present;
-    }
-
-    pub(super) fn creation_diagnosis(&self) -> Option<Diagnosis> {
-        let mut desired = 0..usize::try_from(self.replicas).expect("positive");
-        let is_refused = desired.any(|at| !self.slots[at].exists && !self.admits(self.present, at));
-        is_refused.then(|| diagnosis("FailedCreate"))
     }
 
     /// The steps *recall* and *revise*. Returns whether they have changed an object.
@@ -138,23 +66,27 @@ impl Model {
         let present = self.present.to_string();
         known.restrain(view, Some(&present));
 
+        let lacking = (0..self.templates.len()).filter(|it| self.lacks_secret(*it));
         let facts = Facts {
             names: &names(),
             view,
             present: Some(&present),
+            missing: &lacking.map(|it| (it.to_string(), String::new())).collect(),
             level: None,
             generation: self.generation,
             is_window_open: self.is_window_open,
             now: self.now,
         };
         let desired = revision(&self.asked.to_string());
-        let mut next = known.clone().advance(desired, facts);
-        let is_offered = next.rollout.iter().any(|it| it.phase == Phase::Offered);
+        let mut next = known.advance(desired, facts);
         let mut slots = self.slots.iter();
         let pod = slots.rposition(|it| it.exists && it.template != self.asked);
         let is_refused = pod.is_some_and(|at| !self.admits(self.asked, at));
-        if is_offered && self.present != self.asked && is_refused {
-            next.refuse(&known, "refused".to_owned(), facts);
+        if let Some(update) = next
+            .to_check()
+            .filter(|_| self.present != self.asked && is_refused)
+        {
+            update.obstacle = Some(Obstacle::Refused(String::new()));
         }
 
         let offered = next.offered().map(|it| it.built.parse().expect("a number"));
@@ -163,7 +95,7 @@ impl Model {
         (&self.revisions, self.present) != (&before.0, before.1)
     }
 
-    fn run(&mut self, ticks: usize) {
+    pub(super) fn run(&mut self, ticks: usize) {
         for _ in 0..ticks {
             self.tick();
             self.reconcile();
@@ -178,26 +110,53 @@ impl Model {
         };
     }
 
-    fn failures(&self) -> u32 {
+    pub(super) fn failures(&self) -> u32 {
         let rollout = self.revisions.rollout.as_ref();
         rollout
             .and_then(|it| it.failure.as_ref())
             .map_or(0, |it| it.count)
     }
 
-    fn is_whole_with(&self, template: usize) -> bool {
+    pub(super) fn is_whole_with(&self, template: usize) -> bool {
         let members = &self.slots[..usize::try_from(self.desired).expect("positive")];
         members.iter().all(|it| it.up && it.template == template)
     }
 
-    fn suffer(&mut self, mishap: &Mishap) {
+    /// The template of so many edits ago.
+    const fn former(&self, back: usize) -> usize {
+        self.templates.len().saturating_sub(1 + back)
+    }
+
+    /// The pods that run come first, so that a mishap costs two clusters the same.
+    fn ranked(&self, rank: usize) -> usize {
+        let mut ordinals = Vec::from_iter(0..self.slots.len());
+        ordinals.sort_by_key(|at| !self.slots[*at].up);
+        ordinals[rank]
+    }
+
+    pub(super) fn suffer(&mut self, mishap: &Mishap) {
         match *mishap {
             Mishap::Wait(ticks) => self.run(ticks),
             Mishap::Edit(template) => self.edit(template),
-            Mishap::Revert(back) => self.ask_for(self.templates.len().saturating_sub(1 + back)),
+            Mishap::Revert(back) => self.ask_for(self.former(back)),
+            Mishap::Lose(back, fault) => {
+                let template = self.former(back);
+                self.templates[template].fault.get_or_insert(fault);
+                self.damaged.insert(template);
+                self.changed_at = self.now;
+            }
+            Mishap::Arrive(back) => {
+                let template = self.former(back);
+                let fault = &mut self.templates[template].fault;
+                fault.take_if(|it| matches!(it, Fault::Image | Fault::Secret));
+            }
+            Mishap::Window(is_open) => self.is_window_open = is_open,
             Mishap::Want(desired) => self.desired = desired,
-            Mishap::Crash(at) => self.crash(at),
-            Mishap::Delete(at) => self.delete(at),
+            Mishap::Crash(rank) => {
+                let at = self.ranked(rank);
+                self.slots[at].crash();
+            }
+            Mishap::Delete(rank) => self.delete(self.ranked(rank)),
             Mishap::OperatorAway(ticks) => (0..ticks).for_each(|_| self.tick()),
             Mishap::OperatorKilled => {
                 let present = self.present;
@@ -209,19 +168,18 @@ impl Model {
     }
 }
 
-fn diagnosis(reason: &str) -> Diagnosis {
-    Diagnosis {
-        reason: reason.to_owned(),
-        message: String::new(),
-    }
-}
-
 #[derive(Clone, Debug)]
-enum Mishap {
+pub(super) enum Mishap {
     Wait(usize),
     Edit(Template),
     /// The manifest of so many edits ago.
     Revert(usize),
+    /// The Secret or the image of the manifest of so many edits ago disappears.
+    Lose(usize, Fault),
+    /// It appears.
+    Arrive(usize),
+    /// The update window opens or closes.
+    Window(bool),
     Want(i32),
     Crash(usize),
     /// A deletion or an eviction.
@@ -239,13 +197,19 @@ const FAULTS: [Fault; 5] = [
     Fault::Hang,
 ];
 
-fn mishap() -> impl Strategy<Value = Mishap> {
+pub(super) fn mishap() -> impl Strategy<Value = Mishap> {
     prop_oneof![
         4 => (0..8_usize).prop_map(Mishap::Wait),
         1 => (8..80_usize).prop_map(Mishap::Wait),
         3 => prop::sample::select(&FAULTS[..]).prop_map(|it| Mishap::Edit(Template::failing(it))),
-        2 => prop::sample::select(&[1, 2, 3, 9][..]).prop_map(|it| Mishap::Edit(Template::sized(it))),
+        2 => prop::sample::select(&[1, 2, 4, 14][..]).prop_map(|it| Mishap::Edit(Template::sized(it))),
+        1 => Just(Mishap::Edit(Template::failing(Fault::Secret))),
+        1 => (2..70_u64).prop_map(|it| Mishap::Edit(Template::failing(Fault::Late(it)))),
         1 => (1..3_usize).prop_map(Mishap::Revert),
+        3 => (0..3_usize, prop::sample::select(&[Fault::Image, Fault::Secret][..]))
+            .prop_map(|(back, fault)| Mishap::Lose(back, fault)),
+        2 => (0..3_usize).prop_map(Mishap::Arrive),
+        1 => any::<bool>().prop_map(Mishap::Window),
         1 => prop::sample::select(&[1, 3, 5][..]).prop_map(Mishap::Want),
         2 => (0..5_usize).prop_map(Mishap::Crash),
         2 => (0..5_usize).prop_map(Mishap::Delete),
@@ -254,7 +218,7 @@ fn mishap() -> impl Strategy<Value = Mishap> {
     ]
 }
 
-fn running(members: i32) -> Model {
+pub(super) fn running(members: i32) -> Model {
     let mut model = Model::new(members);
     model.settle();
     model.run(2);
@@ -266,18 +230,25 @@ proptest! {
 
     #[test]
     fn after_any_wrong_edits_a_correct_manifest_leads_to_a_ready_cluster(
-        first_size in 1..4_u32,
-        mishaps in prop::collection::vec(mishap(), 0..24),
-    ) {
         // With the largest size, only two members fit the quota.
+        first in prop::sample::select(vec![
+            Template::sized(1), Template::sized(2), Template::sized(4), Template::failing(Fault::Isolated),
+        ]),
+        mishaps in prop::collection::vec(mishap(), 0..24),
+        is_edited: bool,
+    ) {
         let mut model = Model::new(3);
-        model.templates[0] = Template::sized(first_size);
+        model.templates[0] = first;
         model.run(20);
 
         for mishap in &mishaps {
             model.suffer(mishap);
         }
-        model.edit(Template::CORRECT);
+        // A manifest that has become correct needs no further edit.
+        if is_edited || model.templates[model.asked] != Template::CORRECT {
+            model.edit(Template::CORRECT);
+        }
+        model.is_window_open = true;
         model.settle();
     }
 }
@@ -297,7 +268,12 @@ fn a_failed_update_is_taken_back_although_another_pod_ends_meanwhile() {
         }
 
         model.run(80);
-        assert_eq!(model.failures(), 1, "{fault:?}\n{model:#?}");
+        let is_tried = fault != Fault::Policy;
+        assert_eq!(
+            model.failures(),
+            u32::from(is_tried),
+            "{fault:?}\n{model:#?}"
+        );
         assert!(model.is_whole_with(0), "{fault:?}\n{model:#?}");
     }
 }
@@ -310,13 +286,13 @@ fn retries_slow_down_and_succeed_once_the_image_is_there() {
     assert_eq!(model.failures(), 5, "in an hour");
 
     model.templates[1] = Template::CORRECT;
-    model.run(240);
+    model.run(300);
     assert!(model.is_whole_with(1) && model.revisions.rollout.is_none());
 }
 
 #[test]
-fn an_edit_makes_a_retry_due_but_the_only_voter_is_never_spared() {
-    for (members, failures) in [(3, 2), (1, 1)] {
+fn an_edit_makes_a_retry_due_but_the_only_voter_is_tried_seldom() {
+    for (members, failures) in [(3, [2, 6]), (1, [1, 3])] {
         let mut model = running(members);
         model.edit(Template::failing(Fault::Crash));
         while model.failures() == 0 {
@@ -325,19 +301,19 @@ fn an_edit_makes_a_retry_due_but_the_only_voter_is_never_spared() {
 
         model.generation += 1;
         model.run(16);
-        assert_eq!(model.failures(), failures, "{model:#?}");
+        let at_once = model.failures();
         model.run(400);
-        assert_eq!(model.failures() == 1, members == 1);
+        assert_eq!([at_once, model.failures()], failures, "{model:#?}");
     }
 }
 
 #[test]
 fn a_refused_edit_restarts_nothing_and_applies_once_it_is_accepted() {
-    for template in [Template::failing(Fault::Policy), Template::sized(9)] {
+    for template in [Template::failing(Fault::Policy), Template::sized(14)] {
         let mut model = running(1);
         model.edit(template);
         model.run(100);
-        assert_eq!((model.stopped_by_us, model.failures()), (0, 1));
+        assert_eq!((model.stopped_by_us, model.present), (0, 0));
 
         model.templates[1] = Template::CORRECT;
         model.run(10);
@@ -392,7 +368,7 @@ fn no_retry_begins_while_the_cluster_shrinks_to_one_member() {
     model.edit(Template::failing(Fault::Image));
     model.run(10);
     (model.desired, model.generation) = (1, model.generation + 1);
-    model.run(120);
+    model.run(60);
     assert!(
         model.is_whole_with(0) && model.failures() == 1,
         "{model:#?}"
@@ -413,6 +389,7 @@ fn the_working_revision_is_not_started_after_the_level_has_risen() {
             names: &names(),
             view: &model.view(),
             present: None,
+            missing: &BTreeMap::new(),
             level: Some(level),
             generation: 0,
             is_window_open: true,

@@ -82,6 +82,7 @@ pub(in crate::reconcile) fn conclude<'a>(
             .or_else(|| volumes::backup_problem(ctx)),
         dns,
         update: done.update,
+        lagging: done.lagging,
         rotating: done.bridges.rotating,
         backup_findings,
         jitsi_predates_chart: done.settings.jitsi_predates_chart,

@@ -35,7 +35,7 @@ fn for_work(found: &Findings<'_>, changed: bool) -> Requeue {
     };
     // The steps that take an update back, or retry it, are due as usual.
     let is_refused = (found.refused_object.as_ref())
-        .is_some_and(|it| it.0 != table::UPDATE_FAILED || found.plan.step == Step::Rest);
+        .is_some_and(|it| !table::is_about_update(&it.0) || found.plan.step == Step::Rest);
 
     match &found.plan.step {
         _ if changed => Requeue::Soon,

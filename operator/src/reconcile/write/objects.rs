@@ -7,7 +7,7 @@ pub(in crate::reconcile) mod conflicts;
 mod memory_limit;
 mod node_ports;
 pub(in crate::reconcile) mod retention;
-mod revisions;
+pub(in crate::reconcile) mod revisions;
 mod templates;
 mod trust;
 mod unused;

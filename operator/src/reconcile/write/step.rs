@@ -170,7 +170,9 @@ impl Reconciler {
                 self.access.drain_pod(namespace, pod, uid, None).await?;
             }
             Step::Restart { pod, uid, ask } => {
-                self.check_restart(ctx, pod).await?;
+                if let Some(why) = self.check_restart(ctx, pod).await? {
+                    return Ok(Taken::NotNow(why));
+                }
                 if *ask {
                     let name = pod.clone();
                     let decision = ctx.request(&leader, call::MayRestart { name }).await?;
@@ -190,7 +192,9 @@ impl Reconciler {
                     .await?;
             }
             Step::Replace { pod, uid } => {
-                self.check_restart(ctx, pod).await?;
+                if let Some(why) = self.check_restart(ctx, pod).await? {
+                    return Ok(Taken::NotNow(why));
+                }
                 let claim = names.claim(names.ordinal(pod).unwrap_or(-1));
                 let mut claims = ctx.observed.claims.iter();
                 if let Some(claim) = claims.find(|found| found.name() == claim) {

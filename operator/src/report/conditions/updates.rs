@@ -3,7 +3,6 @@
 use xmpp_node_api::shell::word;
 
 use super::Conditions;
-use crate::model::condition::table::UPDATE_FAILED;
 use crate::model::names::UPDATE;
 use crate::plan::update::{Update, WaitsFor};
 use crate::report::Findings;
@@ -41,14 +40,13 @@ pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_
             );
             conditions.set(kind, Some(true), "WaitsForOwner", &message);
         }
+        (Some(None), _) if found.lagging.is_empty() => {
+            conditions.set(kind, Some(false), "UpToDate", "the pods are up to date");
+        }
         (Some(None), _) => {
-            let message = match &found.refused_object {
-                Some((reason, _)) if reason == UPDATE_FAILED => {
-                    "no update waits, but the last one has failed"
-                }
-                _ => "the pods are up to date",
-            };
-            conditions.set(kind, Some(false), "UpToDate", message);
+            let pods = found.lagging.join(", ");
+            let message = format!("no update needs an approval, but these pods are older: {pods}");
+            conditions.set(kind, Some(false), "PodsOutdated", &message);
         }
         (None, Some(old)) => conditions.keep(old),
         (None, None) if found.cluster.spec.paused => {

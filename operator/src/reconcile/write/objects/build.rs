@@ -128,7 +128,7 @@ impl Reconciler {
         let progress = match automatic {
             Some(_) if closed.is_none() => Progress::Pending,
             // An update that was taken back keeps the lock, so that it reaches no other cluster.
-            _ if ctx.revisions.rollout.is_some() => Progress::Rolling,
+            _ if ctx.revisions.unfinished().is_some() => Progress::Rolling,
             _ if ctx.view.pods.iter().any(|pod| pod.outdated) => Progress::Rolling,
             _ if !is_healthy => Progress::Recovering,
             _ => Progress::Idle,
@@ -250,7 +250,7 @@ fn unsupported_image(ctx: &ReconcileContext<'_>) -> Option<String> {
 
 /// Whether a renewed Secret lacks a file that the members' present configuration may name.
 fn drops_client_key(ctx: &ReconcileContext<'_>, secret: &Object) -> bool {
-    let name = ctx.cluster.names.client_keys();
+    let name = keyring::client_keys(ctx.cluster, &ctx.observed.secrets).name;
     let present = ctx.observed.secrets.own.get(&name);
     let is_kept = |file| secret.secret_data().is_some_and(|it| it.contains_key(file));
     secret.name() == name && present.is_some_and(|it| !it.keys().all(is_kept))
@@ -283,13 +283,15 @@ fn build(ctx: &ReconcileContext<'_>, plan: &Plan, automatic: bool) -> anyhow::Re
     };
     let mut outgoing = Destinations::of_members(cluster, &observed.secrets);
     outgoing.extend(destinations_in_force(ctx));
+    let keys = keyring::client_keys(cluster, &observed.secrets);
     let inputs = Inputs {
         replicas: plan.replicas,
         claims,
         memory: ctx.memory_defaults(),
         trust: keyring::trust(cluster, &observed.secrets),
         cas,
-        lacks_keys: keyring::client_keys(cluster, &observed.secrets).lacking,
+        lacks_keys: keys.lacking,
+        client_keys: Some(keys.name),
         outgoing,
         outgoing_of_jobs: Destinations::of_jobs(cluster, &observed.secrets),
     };

@@ -92,7 +92,7 @@ impl Reconciler {
 /// another release by accident either.
 fn release(ctx: &ReconcileContext<'_>) -> StringMap {
     let set = ctx.observed.stateful_set(ctx.cluster);
-    let working = ctx.revisions.working.as_ref().and_then(Revision::image);
+    let working = ctx.revisions.reached().and_then(Revision::image);
     let image = working.or_else(|| Some(update::image(set?.pod_spec())));
     let image = image.map(str::to_owned);
     let level = ctx.view.leader().and_then(|node| node.level.as_ref());

@@ -9,9 +9,11 @@ use serde_json::json;
 
 use super::retention::{application_of, bridge_of};
 use crate::api::Object;
+use crate::api::needs::Needs;
 use crate::keyring::{self, Secrets};
 use crate::model::cluster::Cluster;
 use crate::model::grace::{Fate, Grace, UNUSED_SINCE};
+use crate::model::names::is_variant;
 use crate::plan::revision::Revisions;
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
 
@@ -24,12 +26,23 @@ impl Reconciler {
         revisions: &Revisions,
     ) -> Result<()> {
         let namespace = ctx.cluster.names.namespace.as_str();
+        let template = ctx
+            .observed
+            .stateful_set(ctx.cluster)
+            .and_then(Object::pod_spec);
+        let pods = ctx.observed.pods.iter().filter_map(|it| it.spec.as_ref());
+        let needs: Vec<Needs> = pods.chain(template).map(Needs::of).collect();
+
         for ((kind, name), object) in &ctx.observed.objects {
+            let is_read = || {
+                matches!(kind.as_str(), "ConfigMap" | "Secret") && revisions.depend_on(name)
+                    || needs.iter().any(|it| it.contains(kind, name))
+            };
             let since = match fate(ctx.cluster, &ctx.observed.secrets, object, desired, ctx.now) {
                 Fate::Keep => continue,
                 Fate::Mark => Some(format!("{:.0}", ctx.now)),
                 Fate::Unmark => None,
-                Fate::Delete if kind == "Secret" && revisions.depend_on(name) => continue,
+                Fate::Delete if is_read() => continue,
                 Fate::Delete => {
                     self.forget_writes(ctx.cluster, object);
                     self.access
@@ -56,17 +69,22 @@ fn fate(
     now: Timestamp,
 ) -> Fate {
     let at_once = |is_unused| if is_unused { Fate::Delete } else { Fate::Keep };
+    let is_left_over = || {
+        let is_ours = object.owners().iter().any(|it| it.uid == cluster.uid);
+        let is_same = |it: &Object| it.kind() == object.kind() && it.name() == object.name();
+        is_ours && !desired.iter().any(is_same)
+    };
+    let (name, keys) = (object.name(), cluster.names.client_keys());
+
     match object.kind() {
         _ if object.is_terminating() => Fate::Keep,
         // A Service or policy that stayed would keep its ports open.
-        "Service" | "NetworkPolicy" => {
-            let is_ours = object.owners().iter().any(|it| it.uid == cluster.uid);
-            let is_same = |it: &Object| it.kind() == object.kind() && it.name() == object.name();
-            at_once(is_ours && !desired.iter().any(is_same))
-        }
+        "Service" | "NetworkPolicy" => at_once(is_left_over()),
+        "ConfigMap" if is_variant(name, &cluster.names.config()) => at_once(is_left_over()),
         // A revert copies the owner's keys again. An old copy could bring a withdrawn key back.
-        "Secret" if object.name() == cluster.names.client_keys() => {
-            at_once(cluster.spec.token().is_none() && cluster.spec.relays().is_empty())
+        "Secret" if name == keys || (is_variant(name, &keys) && is_left_over()) => {
+            let has_keys = cluster.spec.token().is_some() || !cluster.spec.relays().is_empty();
+            at_once(!has_keys || name != keyring::client_keys(cluster, secrets).name)
         }
         "Secret" => is_used(cluster, secrets, object).map_or(Fate::Keep, |is_used| {
             // The spec may refer to a generated Secret, for example for a renamed bridge.
@@ -122,6 +140,9 @@ mod tests {
             ("Secret", "xmpp-client-keys", uid, Fate::Delete),
             ("Secret", "xmpp-internal-ca", "", Fate::Keep),
             ("ConfigMap", "mine", "", Fate::Keep),
+            ("ConfigMap", "xmpp-config-0123456789", uid, Fate::Delete),
+            ("ConfigMap", "xmpp-config-copy", "", Fate::Keep),
+            ("Secret", "xmpp-client-keys-0123456789", uid, Fate::Delete),
         ] {
             let bridge = name.strip_prefix("xmpp-bridge-").unwrap_or("gone");
             let labels = json!({ "app.kubernetes.io/instance": "xmpp", BRIDGE: bridge });

@@ -98,7 +98,9 @@ impl Reconciler {
             let mut claims = ctx.observed.claims.iter();
             let claim = claims.find(|it| it.name() == name && is_blank(it));
             if let Some(claim) = claim.filter(|it| it.created() < set.created()) {
-                self.check_restart(ctx, &pod.name).await?;
+                if self.check_restart(ctx, &pod.name).await?.is_some() {
+                    continue;
+                }
                 self.access.delete_claim(namespace, claim).await?;
                 self.access
                     .delete_pod(namespace, &pod.name, &pod.uid)

@@ -319,7 +319,7 @@ fn served(ctx: &ReconcileContext<'_>, desired: &Desired) -> (&'static str, Strin
         Some(upload) => (
             "Served",
             format!(
-                "{text}; files are served under {}/upload",
+                "{text}; the address of files is {}/upload",
                 upload.url.trim_end_matches('/')
             ),
         ),
