@@ -43,7 +43,7 @@ use xmpp_base::runtime::workers::OnWorkers;
 use xmpp_base::security::tls::Tls;
 use xmpp_node_api::admin::{AdminError, Request, Response};
 
-pub(crate) use self::routes::fulfil;
+pub use self::routes::fulfil;
 pub use crate::node::WriteBackup;
 
 /// Fulfils requests.

@@ -11,6 +11,7 @@ mod admin_pages;
 pub mod auth;
 pub mod connection;
 pub mod federation;
+mod gate;
 pub mod node;
 pub mod ports;
 mod server;

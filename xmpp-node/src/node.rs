@@ -32,12 +32,13 @@ mod shared_certificate;
 mod shutdown;
 mod size;
 pub mod status;
+pub(crate) mod unfinished;
 mod watching;
 pub(crate) mod web_accounts;
 pub(crate) mod webhooks;
 
 use std::io::{self, Write};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -76,6 +77,7 @@ use crate::federation::outgoing::{Links, SystemNetwork};
 use crate::node::settings::Settings;
 use crate::node::status::federation::PrivateIssuers;
 use crate::node::status::{Capacities, Since};
+use crate::ports::refusing::ClosedPorts;
 use crate::store::Store;
 use crate::store::embedded::Embedded;
 use approval::Approvals;
@@ -108,6 +110,9 @@ pub struct Node {
     marks: departure::Marks,
     /// See [`Self::refuses_connections`].
     pub(crate) refuses: watch::Sender<bool>,
+    pub(crate) closed_ports: ClosedPorts,
+    /// The number of requests with a record that this run has begun.
+    pub(crate) recorded_requests: AtomicU64,
     pub(crate) since: Since,
     approvals: Arc<Approvals>,
     private_issuers: PrivateIssuers,
@@ -190,6 +195,7 @@ impl Node {
         );
 
         let approvals = Arc::new(Approvals::new(
+            Arc::clone(&applied),
             Arc::clone(&sealing),
             metrics.approvals.clone(),
         ));
@@ -256,12 +262,13 @@ impl Node {
         let was_member = identity.has_tombstone();
         let refuses = watch::Sender::new(was_member && consensus.members().is_empty());
         let admission = Admission::new(admission_bounds(&settings.limits));
+        let network = SystemNetwork::new(Arc::clone(&streams.applied));
         Ok(Arc::new(Self {
             server_admission: Admission::for_servers(open_files::server_bounds(&settings)),
             settings,
             consensus,
             streams,
-            outgoing: Links::new(Arc::clone(&federation), Arc::new(SystemNetwork::default())),
+            outgoing: Links::new(Arc::clone(&federation), Arc::new(network)),
             federation,
             peers,
             identity: Mutex::new(Some(identity)),
@@ -269,6 +276,8 @@ impl Node {
             draining: watch::Sender::new(false),
             marks: departure::Marks::default(),
             refuses,
+            closed_ports: ClosedPorts::default(),
+            recorded_requests: AtomicU64::new(0),
             was_member,
             since: Since::default(),
             approvals,
@@ -422,6 +431,13 @@ impl Node {
         if self.consensus.sheds_users() {
             return Err(xmpp_node_api::status::reason::LATE);
         }
-        self.consensus.obstacle_to_commands().map_or(Ok(()), Err)
+        if let Some(obstacle) = self.consensus.obstacle_to_commands() {
+            return Err(obstacle);
+        }
+        // This comes last, because the reasons above close the ports on purpose.
+        match self.closed_ports.is_empty() {
+            true => Ok(()),
+            false => Err(xmpp_node_api::status::reason::PORT_CLOSED),
+        }
     }
 }

@@ -15,7 +15,7 @@ use tokio::net::TcpListener;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
-use xmpp_base::runtime::{managed, ticks, workers};
+use xmpp_base::runtime::{ticks, workers};
 use xmpp_base::security::tls;
 use xmpp_base::system::HashMap;
 use xmpp_replication::peer;
@@ -160,6 +160,7 @@ async fn start(node: &Arc<Node>, tasks: &TaskTracker) -> anyhow::Result<()> {
     }
 
     spawn(node, tasks, |node| Arc::clone(&node.streams.store).run());
+    spawn(node, tasks, async |node| finish_orphans(&node).await);
     spawn(node, tasks, Node::maintain_membership);
     spawn(node, tasks, Node::look_for_members);
     spawn(node, tasks, Node::control_stream_gate);
@@ -216,6 +217,7 @@ async fn serve(
             false => tasks.spawn(refusing::accept(
                 port,
                 node.refuses.subscribe(),
+                node.closed_ports.clone(),
                 shared,
                 stop,
             )),
@@ -232,13 +234,10 @@ async fn serve(
     spawn(node, tasks, Node::follow_size);
     spawn(node, tasks, Node::keep_shared_certificate);
     spawn(node, tasks, |node| Arc::clone(&node.outgoing).run());
-    spawn(node, tasks, async |node| finish_orphans(&node).await);
     spawn(node, tasks, sync_directories);
     spawn(node, tasks, crate::node::adoption::run);
-    if managed::check_not_isolated().is_ok() {
-        spawn(node, tasks, Node::follow_acme);
-        spawn(node, tasks, Node::follow_webhooks);
-    }
+    spawn(node, tasks, Node::follow_acme);
+    spawn(node, tasks, Node::follow_webhooks);
 
     let socket = admin::listen::socket(&listen.socket)
         .await

@@ -61,6 +61,7 @@ use tokio::time::{Instant, timeout};
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_base::system;
 use xmpp_core::modules::store::{budget, journal};
+use xmpp_core::router::Command;
 use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
 use xmpp_observability::metrics::Metrics;
 use xmpp_replication::applied_state::AppliedState;
@@ -68,6 +69,7 @@ use xmpp_replication::consensus::Consensus;
 use xmpp_replication::leader_contact::LeaderContact;
 use xmpp_replication::peer::Peers;
 use xmpp_replication::proposals::Proposals;
+use xmpp_replication::steps;
 use xmpp_store::{Database, Error};
 
 use self::embedded::Embedded;
@@ -382,6 +384,12 @@ impl Store {
             )
         });
         others
+    }
+
+    /// Proposes a step of background work, and waits until it is applied or refused.
+    async fn take_step(&self, command: &Command<'_>) {
+        let (request, _) = steps::propose(&self.proposals, &self.applied, command);
+        self.applied.wait_for(request).await;
     }
 }
 

@@ -31,6 +31,8 @@ use xmpp_node_api::version::TooOld;
 
 use xmpp_net::tls::unchecked_name;
 
+use crate::interrupt::OnInterrupt;
+
 /// The address of a node's admin API.
 #[derive(Clone, Debug)]
 pub enum Endpoint {
@@ -64,6 +66,8 @@ pub struct AdminClient {
     release_check: Option<Arc<OnceCell<()>>>,
     /// See [`Self::with_current_reads`].
     has_current_reads: bool,
+    /// See [`Self::with_interrupt_notices`]. It holds the notice for the time between changes.
+    idle_notice: Option<Arc<OnInterrupt>>,
 }
 
 impl AdminClient {
@@ -74,7 +78,29 @@ impl AdminClient {
             has_watchdog: false,
             release_check: None,
             has_current_reads: false,
+            idle_notice: None,
         }
+    }
+
+    /// Makes Ctrl-C tell whether a request goes on. Only for a command line.
+    #[must_use]
+    pub fn with_interrupt_notices(self) -> Self {
+        let notice =
+            "no request of this command goes on, and those that have finished stay in force";
+        Self {
+            idle_notice: Some(Arc::new(OnInterrupt::tell(notice))),
+            ..self
+        }
+    }
+
+    /// The notice for the time in which the node has a change.
+    fn notice(&self, what_goes_on: &str) -> Option<OnInterrupt> {
+        self.idle_notice.as_ref()?;
+        Some(OnInterrupt::tell(format!(
+            "{what_goes_on}\nFix: to follow it, run `xmpp cluster status`, which lists the long \
+             requests that are under way; the node's log has the outcome. Repeat an import to \
+             complete it"
+        )))
     }
 
     /// Makes the client ask for the node's release before its first request, and refuse one that is
@@ -179,6 +205,12 @@ impl AdminClient {
         }
 
         let stream = self.open().await?;
+        let _notice = request.writes().then(|| {
+            let name = request.name();
+            self.notice(&format!(
+                "the request {name} has been sent, and goes on; the command sends no further one"
+            ))
+        });
         let mut outcome = tokio::select! {
             biased;
             outcome = self.send(stream, http_request) => outcome,

@@ -12,6 +12,8 @@
 pub mod arguments;
 pub mod connection;
 pub mod fix;
+pub mod interrupt;
 pub mod nearest;
 pub mod progress;
 pub mod text;
+pub mod urls;

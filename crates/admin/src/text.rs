@@ -62,6 +62,9 @@ pub fn node_status(status: &NodeStatus) -> String {
     if status.draining {
         row("Draining", "yes".to_owned());
     }
+    for held in held_back(status) {
+        row("Held back", held);
+    }
     if let Some(pending) = status.health().hanging() {
         row("Disk", format!("stalled: {pending}"));
     }
@@ -311,7 +314,25 @@ pub fn cluster_status(status: &NodeStatus) -> String {
     for far in too_far(status) {
         line(&mut text, format_args!("High latency       : {far}"));
     }
+    for held in held_back(status) {
+        line(&mut text, format_args!("Held back          : {held}"));
+    }
+    for request in &status.requests_under_way {
+        line(&mut text, format_args!("Under way          : {request}"));
+    }
     text
+}
+
+/// What a restored cluster holds back, and how to release or drop it.
+fn held_back(status: &NodeStatus) -> Vec<String> {
+    let Some(held) = &status.awaits_takeover else {
+        return Vec::new();
+    };
+
+    let all = format!("{}; `xmpp cluster take-over` ends that", held.described());
+    let waiting = held.waiting().into_iter();
+    let each = waiting.map(|(text, work)| format!("{text}; `{}` drops this", work.command()));
+    std::iter::once(all).chain(each).collect()
 }
 
 /// The port at which this node serves clients, or else bridges; it stands for members that do not

@@ -66,7 +66,7 @@ pub use self::size::SizeStatus;
 pub use self::snapshot::IncomingSnapshot;
 pub use self::store::{StoreBackend, StoreState, StoreStatus};
 pub use self::store_check::{StoreCheck, StorePass};
-pub use self::takeover::HeldBack;
+pub use self::takeover::{HeldBack, HeldWork};
 pub use self::timing::TimingStatus;
 pub use self::web_apps::WebClientStatus;
 pub use self::web_apps::{LimitUsage, RelayStatus, WebAppStatus};
@@ -206,6 +206,10 @@ pub struct NodeStatus {
     /// What this restored cluster holds back until `take_over`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub awaits_takeover: Option<HeldBack>,
+    /// The admin requests of several steps that any member is carrying out, such as
+    /// `remove_domain a.test`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub requests_under_way: Vec<String>,
     /// The keys in the node's configuration file that the cluster overrides.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overridden: Vec<OverriddenKey>,

@@ -108,6 +108,7 @@ pub fn sample(number: u64) -> NodeStatus {
         refuses_connections: false,
         kept_stores: Vec::new(),
         awaits_takeover: None,
+        requests_under_way: Vec::new(),
         webhooks: Vec::new(),
         approvals: Vec::new(),
         hook_refusals: Vec::new(),

@@ -6,10 +6,9 @@
 use std::fmt::Display;
 use std::io::{BufRead as _, IsTerminal as _, Read as _};
 use std::path::Path;
-use std::sync::mpsc;
 
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
-use tokio::signal::unix::{SignalKind, signal};
+use xmpp_admin::interrupt::OnInterrupt;
 use xmpp_admin::progress::say;
 use xmpp_files::secret::Interpretations;
 use xmpp_files::text::{self, TextError};
@@ -19,8 +18,6 @@ use zeroize::Zeroizing;
 
 use super::Failure;
 
-/// The usual exit code after SIGINT.
-const INTERRUPTED_EXIT_CODE: i32 = 130;
 /// More than any bridge accepts as its secret.
 const MAX_SECRET_BYTES: u64 = 4096;
 
@@ -130,7 +127,7 @@ pub(super) fn unseen(question: &str) -> Result<String, Failure> {
     let shown = tcgetattr(&terminal).map_err(|error| local(error.into()))?;
     let mut hidden = shown.clone();
     hidden.local_modes.remove(LocalModes::ECHO);
-    restore_if_interrupted(&shown);
+    let _restoring = restore_if_interrupted(shown.clone());
     // This comes before the question, since a program may answer at once: its input must be neither
     // shown nor lost.
     tcsetattr(&terminal, OptionalActions::Flush, &hidden).map_err(|error| local(error.into()))?;
@@ -163,26 +160,11 @@ fn pasted_with_it(settings: &Termios, typed: &mut Vec<u8>) -> std::io::Result<()
 }
 
 /// Makes an interrupt restore the echo before it ends the command.
-fn restore_if_interrupted(shown: &Termios) {
-    let shown = shown.clone();
-    let (ready, is_ready) = mpsc::channel();
-    // The runtime of the command is blocked until the line is read, so this thread has its own.
-    std::thread::spawn(move || -> std::io::Result<()> {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build()?;
-        let mut interrupt = {
-            let _inside = runtime.enter();
-            signal(SignalKind::interrupt())?
-        };
-        let _ = ready.send(());
-        runtime.block_on(interrupt.recv());
+fn restore_if_interrupted(shown: Termios) -> OnInterrupt {
+    OnInterrupt::run(move || {
         let _ = tcsetattr(std::io::stdin(), OptionalActions::Flush, &shown);
         say("\n");
-        std::process::exit(INTERRUPTED_EXIT_CODE)
-    });
-    // If the signal cannot be caught, an interrupt ends the command without restoring the echo.
-    let _ = is_ready.recv();
+    })
 }
 
 /// Asks the user to type `word`, which needs a terminal. Elsewhere the user must pass `flag`.

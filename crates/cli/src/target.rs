@@ -45,7 +45,8 @@ impl Target {
 
     /// A client for what must also work before and during the upgrade of an older cluster.
     pub(super) fn client_of_any_release(&self) -> Result<AdminClient, Failure> {
-        Ok(AdminClient::new(self.endpoint()?).with_watchdog())
+        let client = AdminClient::new(self.endpoint()?);
+        Ok(client.with_watchdog().with_interrupt_notices())
     }
 
     pub(super) fn endpoint(&self) -> Result<Endpoint, Failure> {

@@ -60,6 +60,7 @@ mod dispatch;
 mod domains;
 mod effects;
 mod entry;
+mod fences;
 mod format;
 mod ledger;
 mod legacy;
@@ -172,6 +173,8 @@ pub struct NodeRecord {
     pub last_request: u64,
     /// Whether [`Command::NodeSilent`] was applied after that request.
     pub is_silent: Added<{ Level::SILENT_MEMBERS.0 }, bool>,
+    /// See [`Router::fence`].
+    pub fence: Added<{ Level::FENCES.0 }, u32>,
 }
 
 /// The replicated state. See the module documentation.

@@ -157,7 +157,7 @@ codes! {
     HookWithoutRoom = "hook_without_room", "The room of an incoming hook has ended or does not exist yet.";
     WebhookGap = "webhook_gap", "Within the last day, events of an application's webhook were lost, skipped or declined.";
     ErasurePending = "erasure_pending", "Users, rooms, history or files are disabled and will be erased when their grace period ends.";
-    TakeoverAwaited = "takeover_awaited", "A restored cluster deletes no files in the bucket, or calls no webhooks.";
+    TakeoverAwaited = "takeover_awaited", "A restored cluster reaches nothing outside until it takes over.";
     KeyOverridden = "key_overridden", "A key in a node's configuration file is overridden by a cluster-wide setting.";
     LeftoverDetachTimeout = "leftover_detach_timeout", "A node has the resumption timeout that release 0.3.0 set for Jitsi, which also applies to chat clients.";
     LeftoverWebAccount = "leftover_web_account", "A web account is only in a node's password file, as before release 0.4.0.";

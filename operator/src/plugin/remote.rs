@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use clap::Args;
+use xmpp_admin::interrupt::OnInterrupt;
 use xmpp_admin::progress::say;
 
 use super::access::Access;
@@ -84,6 +85,16 @@ impl Remote<'_> {
         run(command).await
     }
 
+    /// Like [`Self::xmpp`], for a command that may change the cluster.
+    async fn change(&self, arguments: &[String], input: Input) -> Result<u8, Failure> {
+        // With a terminal in the pod, Ctrl-C reaches `xmpp` instead, which tells this itself.
+        let _notice = OnInterrupt::tell(
+            "the command may go on in its pod, and a request that it has sent is carried out to its \
+             end\nFix: check the result before you repeat it; the members' logs have the outcome",
+        );
+        self.xmpp(arguments, input, Stdio::inherit()).await
+    }
+
     pub(super) async fn pass(
         &self,
         noun: &str,
@@ -103,7 +114,7 @@ impl Remote<'_> {
         {
             say(format_args!("Note: {note}\n"));
         }
-        self.xmpp(&arguments, input, Stdio::inherit()).await
+        self.change(&arguments, input).await
     }
 
     pub(super) async fn import(&self, import: Import) -> Result<u8, Failure> {
@@ -126,7 +137,7 @@ impl Remote<'_> {
                 .database_domain
                 .map(|it| format!("--database-domain={it}")),
         );
-        self.xmpp(&arguments, input, Stdio::inherit()).await
+        self.change(&arguments, input).await
     }
 }
 

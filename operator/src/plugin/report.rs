@@ -2,9 +2,10 @@
 //! elsewhere.
 //!
 //! The report is free of secrets by construction. Secrets are never read. Of pods and events only
-//! named fields are taken, and never environment, annotations or volumes. Spec and status contain
-//! no secrets, and members write none into their logs. The report does contain the names of users
-//! and bridges, addresses and the domain.
+//! named fields are taken, and never environment, annotations or volumes. Of the URLs of hooks,
+//! only the origin is taken. The rest of spec and status contains no secrets, and members write
+//! none into their logs. The report does contain the names of users and bridges, addresses and the
+//! domain.
 //!
 //! Bounds: those of [`super::access`], and two logs for each of at most seven members.
 
@@ -18,6 +19,7 @@ use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::events::v1::Event;
 use serde::Serialize;
 use serde_json::Value;
+use xmpp_admin::urls::log_with_origins;
 
 use self::archive::File;
 use self::excerpt::{containers, event, pod};
@@ -129,7 +131,8 @@ async fn logs(access: &Access, pods: &[Pod]) -> (Vec<File>, Vec<Failure>) {
         desired.extend(restarted.then_some((name, true)));
     }
     let read = async |(pod, previous): (String, bool)| {
-        let found = access.log(&pod, previous).await?;
+        // Release 0.8.0 has logged the paths of hooks.
+        let found = log_with_origins(&access.log(&pod, previous).await?);
         let end = if previous { ".previous" } else { "" };
         Ok::<File, Failure>(File::new(&format!("logs/{pod}{end}.log"), found))
     };

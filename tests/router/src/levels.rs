@@ -106,7 +106,7 @@ fn what_a_newer_release_wrote_is_called_that() {
     let raise = Command::Raise {
         to: Level::NEWEST.next(),
     };
-    let last = Command::NodeSilent { node: 1, run: 1 };
+    let last = Command::ReturnRouted;
     let command = last.encode()[0] + 1;
     let module = [
         &[Command::TellDepartures.encode()[0] + 1, 3][..],

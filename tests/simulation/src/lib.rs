@@ -15,6 +15,7 @@
 //! | `silent`, `scenarios` | long faults that close no socket: as a seed chooses them, and one case of each kind |
 //! | `hardware` | wrong clocks and damaged disks on a minority, while members pause, crash and are replaced |
 //! | `administrator` | changes of the members, several at once and without waiting |
+//! | `late_work` | admin requests whose member is lost, while their names are used again |
 //! | `replay` | one seed in two processes |
 //! | `pauses` | members that pause, and when silent ones lose their sessions |
 //! | `elections` | several candidates at a distance |
@@ -102,6 +103,7 @@ mod health;
 mod histories;
 mod hooks;
 mod host;
+mod late_work;
 mod liveness;
 mod network;
 mod oracle;
@@ -147,6 +149,8 @@ const HARDWARE_SEEDS: u64 = 5;
 const SLOW_SEEDS: u64 = 4;
 /// The number of seeds that always run with an impatient administrator, and one to five members.
 const ADMINISTRATOR_SEEDS: u64 = 5;
+/// The number of seeds that always run with late work.
+const LATE_WORK_SEEDS: u64 = 6;
 /// The right time at the start of each simulation, in milliseconds since 1970.
 const EPOCH: u64 = 1_800_000_000_000;
 
@@ -271,4 +275,18 @@ fn whole_clusters_get_over_a_slow_minority() {
 #[test]
 fn whole_clusters_stay_calm_if_all_members_are_slow() {
     seeds(SLOW_SEEDS, slowness::run_all);
+}
+
+#[test]
+fn a_request_never_changes_what_was_created_after_its_end() {
+    seeds(LATE_WORK_SEEDS, |seed| {
+        late_work::run(seed, Level::NEWEST).unwrap_or_else(|broken| panic!("{broken}"))
+    });
+}
+
+/// Shows that this family can find the fault, and that requests finish beside older members.
+#[test]
+fn late_work_strikes_again_without_fences() {
+    let without_fences = Level(Level::FENCES.0 - 1);
+    assert!((1..=LATE_WORK_SEEDS).any(|seed| late_work::run(seed, without_fences).is_err()));
 }

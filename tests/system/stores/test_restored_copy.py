@@ -98,8 +98,7 @@ async def begin_work(node: Node, outside: Outside) -> None:
     """Gives the original a file of bob in the bucket, and pending work for the other server, the CA and the webhook."""
     call(node, "set_chat", upload={"url": "https://%s:%d" % node.websocket, "bucket": outside.bucket.settings()})
     await Web(node).upload(await person(node, "bob"), b"contract")
-    call(node, "put_domain", domain={"name": GONE, "passwords": True})
-    populate(node, [ANN, *USERS])
+    populate(node, [ANN])
 
     node.printed("federation enable --mode list --allow partner.test --direct-address", f"partner.test={outside.server.address}")
     order_certificates(node, outside.ca)
@@ -113,19 +112,24 @@ async def begin_work(node: Node, outside: Outside) -> None:
     await eventually(lambda: outside.reached() == {"server", "ca", "webhook", "hook"}, "the original reaches all listeners")
 
 
+def back_up(node: Node, backup: Path, key: Path) -> None:
+    node.printed("backup --recipient", node.printed("backup key", key).strip(), backup)
+    node.kill()
+
+
 async def back_up_during_removal(node: Node, backup: Path, key: Path) -> None:
-    recipient = node.printed("backup key", key).strip()
+    call(node, "put_domain", domain={"name": GONE, "passwords": True})
+    populate(node, USERS)
     node.machine(sync=300)
     words = "--socket", node.socket, "domain", "remove", GONE, "--users", "--yes"
     with node.running(node.binaries / "xmpp", *words, log=node.directory / "removal.log"):
         await eventually(lambda: doomed(node) < len(USERS), "the removal has begun")
-        node.printed("backup --recipient", recipient, backup)
-        node.kill()
+        back_up(node, backup, key)
     node.machine()
 
 
 @asynccontextmanager
-async def restored(harness: Harness, original: Path) -> AsyncIterator[tuple[Node, Outside, str]]:
+async def restored(harness: Harness, original: Path, *, removing: bool) -> AsyncIterator[tuple[Node, Outside, str]]:
     """The copy of a node that ran the programs in `original`, its listeners, and the output of `xmpp restore`."""
     backup, key = harness.directory / "backup", harness.directory / "key"
     with ExitStack() as stack:
@@ -139,7 +143,10 @@ async def restored(harness: Harness, original: Path) -> AsyncIterator[tuple[Node
         async with approving(approve) as hook:
             outside = Outside(server, ca, webhook, hook, bucket)
             await begin_work(node, outside)
-            await back_up_during_removal(node, backup, key)
+            if removing:
+                await back_up_during_removal(node, backup, key)
+            else:
+                back_up(node, backup, key)
             outside.forget()
             webhook.status = 200
 
@@ -155,8 +162,7 @@ async def restored(harness: Harness, original: Path) -> AsyncIterator[tuple[Node
 
 @pytest.mark.parametrize("maker", ["this build", "last release"])
 async def test_a_copy_is_silent_until_it_takes_over_and_then_all_moves(harness: Harness, maker: str) -> None:
-    async with restored(harness, harness.binaries if maker == "this build" else last_release()) as (node, outside, report):
-        left = doomed(node)
+    async with restored(harness, harness.binaries if maker == "this build" else last_release(), removing=False) as (node, outside, report):
         node.restart()
         node.cluster.settled()
         ann = await Stream.user(node, ANN, PASSWORD, "desk")
@@ -168,29 +174,39 @@ async def test_a_copy_is_silent_until_it_takes_over_and_then_all_moves(harness: 
         finding = str(doctor(node).one("takeover_awaited", f"cluster {node.status()['cluster_id']}"))
 
         await asyncio.wait([upload], timeout=QUIET)
-        assert outside.reached() == set() and doomed(node) == left > 0
+        assert outside.reached() == set()
         assert not upload.done(), "nobody may get a URL that writes to the bucket"
         upload.cancel()
 
-        status = node.status()
-        held = status["awaits_takeover"]
-        assert (held["requests"], held["stanzas"], held["webhooks"]) == ([REMOVAL], 2, True) and "requests_under_way" not in status
-        for text in report, finding:
-            assert REMOVAL in text and "drop-held requests" in text and "drop-held federation" in text
-        assert "drop-held webhooks" in finding and "waiting deletions" in finding
+        assert node.status()["awaits_takeover"]["stanzas"] == 2 and "waiting deletions" in finding
+        for text in report, finding, node.printed("status"):
+            assert "take-over" in text and "drop-held federation" in text and "drop-held webhooks" in text
 
         node.printed("cluster take-over")
         await eventually(lambda: outside.reached() == {"server", "ca", "webhook", "bucket"}, "all that has waited moves")
         await write(ann, PARTNER)
         assert "hook" in outside.reached()
-        await eventually(lambda: GONE not in node.printed("domain list"), "the removal ends")
         await eventually(lambda: "eve@" in outside.removed_users() and "bob@" in outside.removed_users(), "no event is lost")
         await Web(node).upload(ann, b"another contract")
         assert "awaits_takeover" not in node.status() and not doctor(node).has("takeover_awaited")
 
 
+async def test_a_removal_from_the_backup_waits_and_nothing_overtakes_it(harness: Harness) -> None:
+    async with restored(harness, last_release(), removing=True) as (node, _, report):
+        left = doomed(node)
+        with pytest.raises(ValueError, match="nothing was changed: a request was under way"):
+            node.user(f"fresh@{GONE}", PASSWORD)
+        await asyncio.sleep(QUIET)
+        assert doomed(node) == left > 0 and "requests_under_way" not in node.status()
+        for text in report, str(doctor(node).findings), node.printed("cluster status"):
+            assert REMOVAL in text and "drop-held requests" in text
+
+        node.printed("cluster take-over")
+        await eventually(lambda: GONE not in node.printed("domain list"), "the removal ends")
+
+
 async def test_dropped_work_does_not_go_on_after_the_take_over(harness: Harness) -> None:
-    async with restored(harness, harness.binaries) as (node, outside, _):
+    async with restored(harness, harness.binaries, removing=True) as (node, outside, _):
         left = doomed(node)
         ann = await Stream.user(node, ANN, PASSWORD, "desk")
         await write(ann, PARTNER)

@@ -77,6 +77,7 @@ use xmpp_node_api::admin::{
     AdminError, Call, Member as Named, Request, Response, Runs, Survivors, call,
 };
 use xmpp_replication::consensus::types::Member;
+use xmpp_replication::steps;
 
 pub(super) use self::deletion::LOST_CURSOR;
 pub(crate) use self::jitsi::overview::jitsi_details;
@@ -133,17 +134,19 @@ async fn fulfil(node: &Node, request: Request) -> Result<Response, AdminError> {
     if let Some(error) = request.validation_error() {
         return Err(AdminError::invalid(error.to_string()));
     }
-    let contact = &node.streams.contact;
-    if request.runs() == Runs::CaughtUp && contact.is_open() {
-        // Without a leader, the node answers with what it has.
-        let _ = timeout(
-            contact.scaled_timeout(contact.silence()),
-            contact.caught_up(),
-        )
-        .await;
-    }
-    urls::check_new_urls(&Writer::new(node), &request)?;
-    carry_out(node, request, None).await
+    let work = async {
+        let contact = &node.streams.contact;
+        if request.runs() == Runs::CaughtUp && contact.is_open() {
+            // Without a leader, the node answers with what it has.
+            let time_limit = contact.scaled_timeout(contact.silence());
+            let _ = timeout(time_limit, contact.caught_up()).await;
+        }
+        urls::check_new_urls(&Writer::new(node), &request)?;
+        carry_out(node, request, None).await
+    };
+    // The fence is that of the arrival. If this node is lost while the request waits, its caller
+    // may have given up, and made it at another member.
+    steps::fenced(&node.streams.applied, work).await
 }
 
 /// Runs a valid request of an application that is confined already, or of an administrator.
@@ -305,6 +308,7 @@ async fn handle(
         SetWebClient { enabled, organization } => chat::set_web_client(state, enabled, organization).await?,
         SetPushTimeout { seconds } => chat::set_push_timeout(state, seconds).await?,
         TakeOver {} => takeover::take_over(state).await?,
+        DropHeld { work } => takeover::drop_held(state, work).await?,
         ShowUpload {} => upload_state::upload_state(state),
         ShowChat {} => chat::chat(state),
         SetPubsub(change) => pubsub::set_pubsub(state, change).await?,

@@ -10,9 +10,9 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response as HttpResponse};
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
-use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
+use xmpp_admin::urls::with_origins;
 use xmpp_admin_pages::Role;
 use xmpp_base::system;
 use xmpp_net::identity;
@@ -20,6 +20,7 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, Request, RequiredRole, Respons
 
 use super::http::{BODY_TIMEOUT, Caller, REQUEST_TIMEOUT};
 use super::{Control, audit, backup};
+use crate::node::unfinished::Origin;
 
 /// The routes of the admin API, whose requests `control` fulfils.
 pub(super) fn router(control: Arc<dyn Control>) -> Router {
@@ -92,7 +93,10 @@ async fn unknown() -> HttpResponse {
 }
 
 /// Fulfils a request if the role of its caller allows it.
-pub(crate) async fn fulfil(
+///
+/// # Errors
+/// The caller may not make the request, or the request fails.
+pub async fn fulfil(
     control: Arc<dyn Control>,
     caller: &Caller,
     request: Request,
@@ -101,7 +105,8 @@ pub(crate) async fn fulfil(
         true => "only the operator may make this request",
         false => "use a certificate with the role admin or operator",
     };
-    let permission = match request.only_reads() || may_change(caller, &request) {
+    let is_trusted = may_change(caller, &request);
+    let permission = match request.only_reads() || is_trusted {
         true => Ok(()),
         false => Err(forbidden(caller, request.name(), fix)),
     };
@@ -110,14 +115,25 @@ pub(crate) async fn fulfil(
         permission?;
         control.call(request).await
     };
-    audited(caller, request, run).await
+    let mut response = audited(caller, request, run).await?;
+    if !is_trusted {
+        hide_hook_urls(&mut response);
+    }
+    Ok(response)
 }
 
-/// Who has made a request, for the audit log.
-#[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Origin {
-    pub(super) caller: String,
-    uid: Option<u32>,
+/// Whoever knows the URL of a hook can often call it.
+fn hide_hook_urls(response: &mut Response) {
+    let Response::Applications(all) = response else {
+        return;
+    };
+    for application in all.iter_mut().map(|it| &mut it.application) {
+        let webhook = application.webhook.iter_mut().map(|it| &mut it.url);
+        let approval = application.approve.iter_mut().map(|it| &mut it.url);
+        for url in webhook.chain(approval) {
+            *url = with_origins(url);
+        }
+    }
 }
 
 tokio::task_local! {

@@ -12,6 +12,8 @@ use tokio::sync::OnceCell;
 use xmpp_base::system;
 use xmpp_outgoing::{Route, Trust};
 
+use crate::gate::Pass;
+
 const TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_BYTES: usize = 256 << 10;
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
@@ -19,6 +21,7 @@ const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 /// A client that is built when it is first needed.
 #[derive(Clone)]
 pub(crate) struct HttpClient {
+    pass: Pass,
     has_tls: bool,
     /// The trusted CAs; by default those of the system.
     authorities: Option<Vec<CertificateDer<'static>>>,
@@ -29,11 +32,13 @@ pub(crate) struct HttpClient {
 impl HttpClient {
     /// If the URL has TLS, so must all others that the client is led to.
     pub(crate) fn new(
+        pass: Pass,
         url: &str,
         authorities: Option<Vec<CertificateDer<'static>>>,
         redirections: usize,
     ) -> Self {
         Self {
+            pass,
             has_tls: url.starts_with("https:"),
             authorities,
             redirections,
@@ -71,7 +76,10 @@ impl HttpClient {
             max => Policy::limited(max),
         };
 
-        let builder = xmpp_outgoing::builder(self.route(), trust).map_err(|it| it.to_string())?;
+        let builder = self
+            .pass
+            .http(self.route(), trust)
+            .map_err(|it| it.to_string())?;
         let builder = builder.timeout(TIMEOUT).https_only(self.has_tls);
         builder.redirect(redirections).build().map_err(causes)
     }

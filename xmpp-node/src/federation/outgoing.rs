@@ -51,14 +51,15 @@ use self::failure::Failure;
 use self::link::End;
 use self::negotiation::{Credentials, Pair};
 pub use self::network::Socket;
-use xmpp_base::runtime::managed;
 use xmpp_replication::applied_state::AppliedState;
 use xmpp_replication::leader_contact::LeaderContact;
 use xmpp_replication::proposals::Proposals;
 
-pub use self::network::{Network, SystemNetwork};
+pub use self::network::Network;
+pub(crate) use self::network::SystemNetwork;
 use super::{Federation, trust};
 use crate::connection::{ReplyCompleter, StreamGate};
+use crate::gate;
 
 /// The outgoing links of this node.
 #[derive(Debug)]
@@ -262,7 +263,8 @@ impl Links {
 
     async fn discover(&self, remote: &str) -> Result<Discovered, Failure> {
         // A copy would resend queued stanzas and push notifications in the name of its original.
-        managed::check_not_isolated().map_err(|why| Failure::new(LinkFailureKind::Connect, why))?;
+        let pass = gate::pass(&self.applied.router());
+        pass.map_err(|why| Failure::new(LinkFailureKind::Connect, why))?;
 
         let destination = Destination::new(federation::settings(&self.applied.router()), remote);
         destination.discover(&*self.network).await

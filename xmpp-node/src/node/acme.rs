@@ -26,6 +26,7 @@ pub(crate) use self::ca::new_account_key;
 pub(crate) use self::port::PortErrors;
 use super::Node;
 use crate::auth::domains::Domains;
+use crate::gate;
 
 /// The minimum interval between checks for changed settings.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -45,9 +46,8 @@ impl Node {
                 let router = self.streams.applied.router();
                 let state = acme::state(&router);
                 let settings = &state.settings;
-                settings
-                    .enabled
-                    .then_some((settings.port, state.generation))
+                let is_on = settings.enabled && gate::pass(&router).is_ok();
+                is_on.then_some((settings.port, state.generation))
             };
             let now = *leadership.borrow_and_update();
             let leads = now.leader == Some(self.consensus.local.id);
@@ -105,9 +105,10 @@ pub(super) fn chat_domains(router: &Router, domains: &Domains) -> BTreeSet<Strin
 /// Whether this node reaches the CA; `None` if ACME is disabled.
 pub(super) async fn reaches_ca(node: &Node) -> Option<bool> {
     let settings = acme::state(&node.streams.applied.router()).settings.clone();
+    let pass = gate::pass(&node.streams.applied.router()).ok()?;
     let ca = settings
         .enabled
-        .then(|| ca::Ca::new(&settings, Vec::new()))?;
+        .then(|| ca::Ca::new(pass, &settings, Vec::new()))?;
     Some(ca.is_reachable().await)
 }
 
@@ -120,7 +121,8 @@ pub(super) async fn passes_check(node: &Node, name: &str) -> Option<bool> {
         (is_tested && node.acme_names(&router).contains(name))
             .then(|| router.cluster().to_owned())?
     };
-    Some(check::reaches(name, &cluster).await.is_ok())
+    let pass = gate::pass(&node.streams.applied.router()).ok()?;
+    Some(check::reaches(pass, name, &cluster).await.is_ok())
 }
 
 fn keep<K: Copy + PartialEq, F: Future<Output = ()> + Send + 'static>(

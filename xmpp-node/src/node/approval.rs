@@ -16,17 +16,18 @@ use serde::Deserialize;
 use tokio::sync::{OnceCell, Semaphore};
 use tokio::time::{Instant, timeout};
 use tracing::warn;
-use xmpp_base::runtime::managed;
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::applications::approval::{self, Hook, Question};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::ApprovalStatus;
 use xmpp_observability::metrics::approvals::{ApprovalMetrics, Outcome};
+use xmpp_replication::applied_state::AppliedState;
 
 use self::history::{Failure, History};
 use super::webhooks::receiver::{Post, Receiver};
 use crate::connection::approval::{Approver, Verdict};
 use crate::connection::stream_id;
+use crate::gate;
 
 const MAX_CONCURRENT_REQUESTS: usize = 256;
 const DEFAULT_TEXT: &str = "This message is not allowed here.";
@@ -34,6 +35,7 @@ const DEFAULT_TEXT: &str = "This message is not allowed here.";
 /// The connections of this node to the hooks.
 #[derive(Debug)]
 pub(crate) struct Approvals {
+    applied: Arc<AppliedState>,
     sealing: Arc<ArcSwapOption<SealingKey>>,
     metrics: ApprovalMetrics,
     by_application: Mutex<BTreeMap<String, Arc<HookClient>>>,
@@ -44,6 +46,7 @@ pub(crate) struct Approvals {
 struct HookClient {
     application: String,
     hook: Hook,
+    applied: Arc<AppliedState>,
     sealing: Arc<ArcSwapOption<SealingKey>>,
     metrics: ApprovalMetrics,
     receiver: OnceCell<Receiver>,
@@ -85,8 +88,13 @@ impl Answer {
 }
 
 impl Approvals {
-    pub(super) fn new(sealing: Arc<ArcSwapOption<SealingKey>>, metrics: ApprovalMetrics) -> Self {
+    pub(super) fn new(
+        applied: Arc<AppliedState>,
+        sealing: Arc<ArcSwapOption<SealingKey>>,
+        metrics: ApprovalMetrics,
+    ) -> Self {
         Self {
+            applied,
             sealing,
             metrics,
             by_application: Mutex::default(),
@@ -121,6 +129,7 @@ impl Approvals {
         let new = Arc::new(HookClient {
             application: application.to_owned(),
             hook: hook.clone(),
+            applied: Arc::clone(&self.applied),
             sealing: Arc::clone(&self.sealing),
             metrics: self.metrics.clone(),
             receiver: OnceCell::new(),
@@ -176,8 +185,8 @@ impl HookClient {
     }
 
     async fn ask(&self, question: &Question) -> Result<Answer, Failure> {
-        managed::check_not_isolated().map_err(|_| Failure::Isolated)?;
-        let open = || Receiver::open(&self.sealing, &self.application, &self.hook.receiver);
+        let pass = gate::pass(&self.applied.router())?;
+        let open = || Receiver::open(pass, &self.sealing, &self.application, &self.hook.receiver);
         let receiver = self.receiver.get_or_try_init(open).await?;
         let post = Post {
             id: stream_id().map_err(|it| it.to_string())?,

@@ -275,7 +275,10 @@ impl Node {
         let hook_refusals = super::hooks::last_refusals(&self.streams.applied.router());
         let hooks_without_room = super::hooks::without_room(&self.streams.applied.router());
         let open_rooms = names::open_rooms(&self.streams.applied.router());
-        let awaits_takeover = takeover::held_back(&self.streams.applied.router());
+        let key = self.streams.sealing.load_full();
+        let awaits_takeover = takeover::held_back(&self.streams.applied.router(), key.as_deref());
+        let requests_under_way =
+            takeover::requests_under_way(&self.streams.applied.router(), key.as_deref());
         let unusable_names = names::unusable(&self.streams.applied.router());
         NodeStatus {
             name: local.name.clone(),
@@ -340,6 +343,7 @@ impl Node {
             refuses_connections: self.refuses_connections(),
             kept_stores: self.kept_stores(),
             awaits_takeover,
+            requests_under_way,
             webhooks,
             approvals,
             hook_refusals,

@@ -21,6 +21,7 @@ use xmpp_node_api::time::Timestamp;
 
 use self::receiver::Receiver;
 use super::Node;
+use crate::gate::{self, Pass};
 
 /// The minimum interval between checks for changed settings.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -45,7 +46,7 @@ impl Node {
         let mut applied = self.streams.applied.index();
         let mut tasks = BTreeMap::new();
         loop {
-            let is_held = holds_webhooks(&self.streams.applied.router());
+            let is_held = pass(&self.streams.applied.router()).is_err();
             let wanted: Vec<(String, u64)> = feeds(&self.streams.applied.router())
                 .iter()
                 .filter(|(_, feed)| feed.webhook().is_some() && !is_held)
@@ -67,13 +68,23 @@ impl Node {
     }
 }
 
+/// A cluster that release 0.8.0 has restored holds only its webhooks and its deletions.
+fn pass(router: &Router) -> Result<Pass, String> {
+    let pass = gate::pass(router)?;
+    match holds_webhooks(router) {
+        true => Err("this restored cluster has not taken over".to_owned()),
+        false => Ok(pass),
+    }
+}
+
 /// Whether this node reaches the webhook of an application; `None` if that has none.
 pub(super) async fn is_reachable(node: &Node, application: &str) -> Option<bool> {
     let webhook = feeds(&node.streams.applied.router())
         .get(application)?
         .webhook()?
         .clone();
-    let receiver = Receiver::open(&node.streams.sealing, application, &webhook)
+    let pass = pass(&node.streams.applied.router()).ok()?;
+    let receiver = Receiver::open(pass, &node.streams.sealing, application, &webhook)
         .await
         .ok()?;
     Some(receiver.is_reachable().await)

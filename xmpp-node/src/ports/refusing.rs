@@ -3,9 +3,12 @@
 //! Browsers and most apps try the next address only if they cannot connect. If the node accepted a
 //! connection and then closed it, they would return to it for ever.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -20,10 +23,28 @@ use super::sockets::bind;
 
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
+/// The listeners that have been open, and are not now. Another program may have taken their ports.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ClosedPorts(Arc<Mutex<BTreeSet<SocketAddr>>>);
+
+impl ClosedPorts {
+    pub(crate) fn set(&self, address: SocketAddr, is_closed: bool) {
+        match is_closed {
+            true => self.0.lock().insert(address),
+            false => self.0.lock().remove(&address),
+        };
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.lock().is_empty()
+    }
+}
+
 /// Like [`listener::accept`], but the port is closed while `refuses` holds.
 pub(crate) async fn accept(
     (mut socket, port, proxies): (TcpListener, Port, Proxies),
     mut refuses: watch::Receiver<bool>,
+    closed: ClosedPorts,
     shared: Shared,
     stop: CancellationToken,
 ) {
@@ -44,11 +65,13 @@ pub(crate) async fn accept(
             Ok(_) = refuses.wait_for(|it| *it) => {}
         }
 
+        closed.set(address, true);
         let reopened = reopen(address, &port, &mut refuses);
         match stop.run_until_cancelled(reopened).await.flatten() {
             Some(reopened) => socket = reopened,
             None => return,
         }
+        closed.set(address, false);
     }
 }
 

@@ -2,8 +2,9 @@
 //!
 //! A node that does not serve refuses the TCP connection, because other servers try the next SRV
 //! target only then. The ports on floating addresses [stay open](floating). A port that cannot be
-//! opened is reported and retried, and never stops the node. Without federation, this task only
-//! waits for a change of the settings.
+//! opened is reported and retried, and never stops the node. It makes the node unready only if it
+//! has been open, because enabling federation must not take all members out of service. Without
+//! federation, this task only waits for a change of the settings.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -49,7 +50,9 @@ pub(super) async fn run(node: Arc<Node>, mut shared: Shared) {
         let is_serving = *stream_gate.borrow_and_update() == StreamGate::Open;
         let is_enabled = federation::is_enabled(&context.applied.router());
         if !is_enabled {
-            listeners.clear();
+            for Listener { status, .. } in listeners.drain(..) {
+                node.closed_ports.set(status.address, false);
+            }
             node.federation.forget_roots().await;
         } else if listeners.is_empty() {
             listeners = closed(&node);
@@ -62,7 +65,9 @@ pub(super) async fn run(node: Arc<Node>, mut shared: Shared) {
             }
 
             if !is_serving {
-                listener.guard = None;
+                if listener.guard.take().is_some() {
+                    node.closed_ports.set(listener.status.address, true);
+                }
                 listener.status.error = Some(FederationPort::NOT_READY.to_owned());
             } else if listener.guard.is_none() {
                 listener.open(&node, &shared);
@@ -145,6 +150,7 @@ impl Listener {
         };
         self.status.address = socket.local_addr().unwrap_or(self.status.address);
         self.status.error = None;
+        node.closed_ports.set(self.status.address, false);
         info!(address = %self.status.address, key = port.key(), "listening for remote servers");
         let proxies = Proxies {
             trusted: node.settings.federation.trusted_proxies.clone(),

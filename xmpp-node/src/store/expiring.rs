@@ -11,6 +11,7 @@ use xmpp_base::runtime::ticks;
 use xmpp_core::modules::retention::{Round, Sweep};
 use xmpp_core::modules::store::{Failure, Page, Query, journal};
 use xmpp_core::modules::{offload, retraction};
+use xmpp_replication::steps;
 
 use super::Store;
 
@@ -68,7 +69,7 @@ async fn sweep(store: &Store, mut next: Option<Sweep>) -> bool {
         }
 
         let began = Instant::now();
-        let has_erased = step(store, place).await;
+        let has_erased = steps::fenced(&store.applied, step(store, place)).await;
         // One unreadable place must not keep the others from expiring.
         is_whole &= has_erased.is_some();
         if has_erased != Some(true) {
@@ -107,7 +108,6 @@ async fn step(store: &Store, place: &Sweep) -> Option<bool> {
     let Some(command) = place.command(&store.applied.router(), cursor, &page) else {
         return Some(false);
     };
-    let request = store.proposals.propose(&command.into());
-    store.applied.wait_for(request).await;
+    store.take_step(&command.into()).await;
     Some(true)
 }

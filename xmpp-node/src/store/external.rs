@@ -12,7 +12,6 @@ use secrecy::{ExposeSecret as _, SecretSlice};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 use tracing::{debug, info, warn};
-use xmpp_base::runtime::managed;
 use xmpp_base::security::sealing::{SealingError, SealingKey};
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::Budget;
@@ -22,6 +21,7 @@ use zeroize::Zeroizing;
 
 use super::backend::{Backend, Location, Server};
 use super::{CATCH_UP_TIMEOUT, SLOW_THRESHOLD, Store, blocking};
+use crate::gate;
 
 /// How long the journal keeps what a server has committed, while it has space. So a standby that
 /// takes over gets the last commits again.
@@ -64,14 +64,9 @@ impl Login {
         cluster: &str,
         epochs: &[Epoch],
     ) -> Result<Arc<dyn Shared>, Error> {
-        // A restored state does not name the original's database, and neither a restore nor a move
-        // accepts one that has the store of another cluster.
-        if !managed::is_drill() {
-            managed::check_not_isolated().map_err(Error::Failed)?;
-        }
-
+        let pass = gate::pass_to_database().map_err(Error::Failed)?;
         let (url, _) = self.0.split_once('\n').unwrap_or((&self.0, ""));
-        xmpp_store::postgresql(url, self.ca(), cluster, epochs)
+        pass.database(url, self.ca(), cluster, epochs)
     }
 }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use xmpp_base::runtime::ticks;
 use xmpp_core::modules::retraction::Search;
 use xmpp_core::modules::store::{Failure, Page, journal};
+use xmpp_replication::steps;
 
 use super::Store;
 
@@ -38,7 +39,8 @@ pub(super) async fn run(store: &Store) {
 
         // A search that fails is repeated after the others.
         last = search.number();
-        if finish(store, search, cursor).await.is_none() {
+        let finished = steps::fenced(&store.applied, finish(store, search, cursor));
+        if finished.await.is_none() {
             ticks::next(RETRY_INTERVAL).await;
         }
     }
@@ -53,7 +55,6 @@ async fn finish(store: &Store, mut search: Search, cursor: u64) -> Option<()> {
             Err(Failure::Unavailable) => return None,
         }
     }
-    let request = store.proposals.propose(&search.finish().into());
-    store.applied.wait_for(request).await;
+    store.take_step(&search.finish().into()).await;
     Some(())
 }

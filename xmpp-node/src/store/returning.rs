@@ -6,6 +6,7 @@ use std::time::Duration;
 use xmpp_base::runtime::ticks;
 use xmpp_core::modules::offline::{Backlog, Command, next_return};
 use xmpp_core::modules::store::{Failure, Page, journal};
+use xmpp_replication::steps;
 
 use super::Store;
 
@@ -18,7 +19,7 @@ pub(super) async fn run(store: &Store) {
     loop {
         // The sender lives as long as the store.
         drop(leadership.wait_for(|it| it.leader == Some(own)).await);
-        if step(store).await.is_none() {
+        if steps::fenced(&store.applied, step(store)).await.is_none() {
             ticks::next(CHECK_INTERVAL).await;
         }
     }
@@ -38,7 +39,6 @@ async fn step(store: &Store) -> Option<()> {
     };
     page.rows = page.rows.iter().map(Backlog::head).collect();
     let command = Command::Return(query.clone(), page).into();
-    let request = store.proposals.propose(&command);
-    store.applied.wait_for(request).await;
+    store.take_step(&command).await;
     (next_return(&store.applied.router()) != Some(query)).then_some(())
 }

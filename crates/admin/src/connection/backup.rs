@@ -87,6 +87,7 @@ impl AdminClient {
             Some(id) => &format!("/v1/restore?id={id}"),
             None => "/v1/restore",
         };
+        let _notice = self.notice("the restore goes on only if the node has the whole backup");
         self.post(path, Outgoing(pieces), read).await
     }
 

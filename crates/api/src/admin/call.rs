@@ -106,10 +106,16 @@ declare::requests! {
         to: u16,
     } -> Done,
         role: Admin, writes: true, runs: OnLeader, check: [], object: [], change: [format!("to={to}")];
-    /// Declares that a restored cluster replaces its original. Until then, it deletes nothing in
-    /// the bucket for files, and calls no webhook.
+    /// Declares that a restored cluster replaces its original. Until then, it calls no other
+    /// server, hook or ACME CA, writes nothing to the bucket, and resumes no request.
     "take_over" TakeOver {} -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [], object: [], change: [];
+    /// Drops work of the original that `take_over` would continue. Fails after that request.
+    "drop_held" DropHeld {
+        /// What is dropped.
+        work: crate::status::HeldWork,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [], object: [], change: [work.as_str()];
     /// Checks whether a member can be stopped now without losing the quorum. All other voters must
     /// be ready. Each syncs its log, so a hung disk delays the response.
     "may_restart" MayRestart {
@@ -1249,7 +1255,8 @@ declare::requests! {
         name: String,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [applications::name(name)], object: [name], change: [];
-    /// Lists the applications, without their tokens.
+    /// Lists the applications, without their tokens. A read-only caller gets only the origin of the
+    /// URL of a webhook or an approval hook.
     "list_applications" ListApplications {} -> Vec<ApplicationState>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Returns the domain CA of the restored backup, and the credentials of applications. Only the

@@ -45,8 +45,12 @@ impl Directory {
         match self {
             Self::Ldap(it) => format!("LDAP at {}", it.urls.join(", ")),
             Self::Oidc(it) => format!("OIDC issuer {}", it.issuer),
-            // The query may have a secret.
-            Self::Hook(it) => format!("hook {}", it.url.split('?').next().unwrap_or_default()),
+            // The path and the query may have a secret.
+            Self::Hook(it) => {
+                let (scheme, rest) = it.url.split_once("://").unwrap_or_default();
+                let host = rest.split(['/', '?', '#']).next().unwrap_or_default();
+                format!("hook {scheme}://{host}")
+            }
         }
     }
 }

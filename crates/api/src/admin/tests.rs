@@ -36,6 +36,9 @@ fn the_tag_of_every_request_is_its_name() {
         Request::TransferLeader { to: None },
         Request::RaiseLevel { to: 1 },
         Request::TakeOver {},
+        Request::DropHeld {
+            work: crate::status::HeldWork::Requests,
+        },
         Request::MayRestart { name: name() },
         Request::PrepareStop {},
         Request::Drain { on: true },

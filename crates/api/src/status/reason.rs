@@ -19,6 +19,8 @@ pub const NO_PROGRESS: &str = "the leader does not take its commands";
 pub const DISK_HANGS: &str = "its disk does not finish a sync";
 /// The node's commands have stayed late, while those of a majority have not.
 pub const LATE: &str = "it is much slower than the other members";
+/// The node had closed a port for its users, and cannot open it again.
+pub const PORT_CLOSED: &str = "it cannot open one of its ports again";
 /// The node is shutting down.
 pub const DRAINING: &str = "the node drains";
 /// The node has neither created nor joined a cluster.

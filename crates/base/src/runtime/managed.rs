@@ -36,7 +36,7 @@ pub fn is_drill() -> bool {
 
 static IS_ISOLATED: AtomicBool = AtomicBool::new(false);
 
-const ISOLATED: &str = "this cluster is an isolated copy, which connects to no bucket or \
+const ISOLATED: &str = "this cluster is an isolated copy, which connects to no bucket, hook or \
      remote server, nor to its original's database: see the condition Isolated of the XmppCluster";
 
 /// How a pod gets rid of a damaged data directory.

@@ -123,6 +123,13 @@ impl AcmeCommand {
             Self::Retry => Request::SetAcme(Box::new(state.settings)),
             Self::Enable(options) => options.request(state.settings)?,
         };
+        let held = client.status().await?.awaits_takeover;
+        if held.is_some_and(|it| it.everything) {
+            let text =
+                "this restored cluster orders its certificates after `xmpp cluster take-over`";
+            return done(client, output, &request, text).await;
+        }
+
         client.call(&request).await?;
         let state = with_wait_notice("waiting for the certificates", settled(client)).await?;
         let is_served = |it: &AcmeName| it.failure.is_none() && it.expires.is_some();

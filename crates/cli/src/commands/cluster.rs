@@ -10,6 +10,7 @@ mod level;
 mod recover;
 pub(crate) mod settings;
 mod skip;
+mod takeover;
 mod trust;
 
 use std::path::PathBuf;
@@ -93,12 +94,17 @@ pub(super) enum ClusterCommand {
         #[arg(long)]
         discard: bool,
     },
-    /// Declare that this restored cluster replaces its original. Until then, it deletes no files in
-    /// the bucket, and calls no webhooks.
+    /// Declare that this restored cluster replaces its original. Until then, it calls no other
+    /// server, hook or ACME CA, writes nothing to the bucket, and resumes no request.
     TakeOver {
         /// Skip the confirmation prompt.
         #[arg(long)]
         yes: bool,
+    },
+    /// Drop work of the original that this restored cluster would continue after `take-over`.
+    DropHeld {
+        /// What to drop.
+        work: takeover::Work,
     },
     /// Resume a halted cluster by skipping the failed step of the replicated log.
     Skip(skip::SkipArguments),
@@ -132,6 +138,7 @@ impl ClusterCommand {
             | Self::Limits(_)
             | Self::Contacts(_)
             | Self::Recover { .. }
+            | Self::DropHeld { .. }
             | Self::Skip(_)
             | Self::TransferLeader { .. } => {}
             Self::Reach { .. } => managed::refuse_with(
@@ -193,7 +200,8 @@ impl ClusterCommand {
                 done(client, output, &Request::Reach { addresses }, text).await
             }
             Self::Recover { yes, discard } => recover::recover(client, yes, discard, output).await,
-            Self::TakeOver { yes } => take_over(client, yes, output).await,
+            Self::TakeOver { yes } => takeover::take_over(client, yes, output).await,
+            Self::DropHeld { work } => takeover::drop_held(client, work, output).await,
             Self::Skip(arguments) => arguments.execute(&target.home()?, client, output).await,
             Self::Remove { name } => {
                 let (itself, name) = match name {
@@ -287,22 +295,6 @@ fn clustered(home: &Home, on: bool, output: Output) -> Result<Answer, Failure> {
         }
     };
     Answer::of(output, &file, || format!("Success: {text}\n"))
-}
-
-/// Runs `xmpp cluster take-over`.
-async fn take_over(client: &AdminClient, yes: bool, output: Output) -> Result<Answer, Failure> {
-    let is_held = client.status().await?.awaits_takeover.is_some();
-    if is_held && !yes && crate::confirm::is_interactive() {
-        let warning = "If the original still runs, it loses the files that are erased here, and \
-                       webhooks get the events of both clusters";
-        crate::prompt::confirmed(warning, "take over", "--yes")?;
-    }
-
-    let text = match is_held {
-        true => "this cluster has taken the place of its original",
-        false => "this cluster holds nothing back for an original",
-    };
-    done(client, output, &Request::TakeOver {}, text).await
 }
 
 /// Runs `xmpp cluster initialize` for a node with a directory of its own.

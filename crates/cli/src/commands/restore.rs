@@ -195,6 +195,13 @@ impl RestoreCommand {
                 problem: held.described(),
                 fix: "unless this is a test, run `xmpp cluster take-over`".to_owned(),
             });
+            for (problem, work) in held.waiting() {
+                let fix = format!(
+                    "unless this is to go on after the take-over, first run `{}`",
+                    work.command()
+                );
+                shown.warnings.push(Warning { problem, fix });
+            }
         }
         match Usable::of(&client).await {
             Ok(accounts) => shown.usable_accounts = Some(accounts),

@@ -20,6 +20,16 @@ pub(super) fn path() -> PathBuf {
         .unwrap_or_else(|| "xmpp-node".into())
 }
 
+fn not_started(program: &Path, error: &io::Error) -> Failure {
+    match error.kind() {
+        io::ErrorKind::NotFound => Failure::refused(
+            "the program `xmpp-node` is neither beside `xmpp` nor on the search path",
+            "install `xmpp-node` of the same release as `xmpp`",
+        ),
+        _ => local(program, error),
+    }
+}
+
 /// The node's objections to a configuration file, if it has any.
 pub(crate) fn validation_errors(config: &Path) -> Result<Option<String>, Failure> {
     let program = path();
@@ -28,7 +38,7 @@ pub(crate) fn validation_errors(config: &Path) -> Result<Option<String>, Failure
         .arg(config)
         .arg("--check")
         .output()
-        .map_err(|error| local(&program, &error))?;
+        .map_err(|error| not_started(&program, &error))?;
 
     if checked.status.success() {
         return Ok(None);
@@ -58,7 +68,7 @@ pub(crate) fn ask<T: DeserializeOwned>(
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .spawn()
-        .map_err(failed)?;
+        .map_err(|error| not_started(&program, &error))?;
     let output = BufReader::new(child.stdout.take().expect("the output is piped"));
     let mut lines = Lines { child, output };
 

@@ -36,6 +36,7 @@ mod common;
 mod directory;
 mod everyone;
 mod facts;
+pub mod flags;
 mod identity;
 mod open_rooms;
 mod rename;

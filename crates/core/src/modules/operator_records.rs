@@ -46,9 +46,21 @@ pub enum Command {
     },
     /// Removes the record of this name, if it exists.
     Remove(String),
+    /// Replaces a record by one of another name. It is refused if that record is gone.
+    Replace {
+        /// The name of the record to replace.
+        old: String,
+        /// The name of the new record.
+        name: String,
+        /// The whole content of the new record.
+        sealed: Vec<u8>,
+    },
 }
 
-levels!(Command { Put | Remove => Level::OPERATOR_RECORDS });
+levels!(Command {
+    Put | Remove => Level::OPERATOR_RECORDS,
+    Replace => Level::FENCES,
+});
 
 /// The complete records, by name.
 pub fn all(router: &Router) -> &BTreeMap<String, Parts> {
@@ -72,6 +84,10 @@ impl Records {
     fn apply(&mut self, command: Command) -> Result<(), ConfigureError> {
         match command {
             Command::Remove(name) => drop(self.by_name.remove(&name)),
+            Command::Replace { old, name, sealed } => {
+                self.by_name.remove(&old).ok_or(ConfigureError::Unknown)?;
+                self.by_name.insert(name, vec![sealed]);
+            }
             Command::Put {
                 name,
                 part,
@@ -164,6 +180,20 @@ mod tests {
             let parts = records.by_name.values().flatten();
             assert_eq!(parts.map(Vec::len).collect::<Vec<_>>(), sizes);
         }
+    }
+
+    #[test]
+    fn only_the_first_replacement_of_a_record_succeeds() {
+        let mut records = Records::default();
+        let replace = |name: &str| Command::Replace {
+            old: "a".to_owned(),
+            name: name.to_owned(),
+            sealed: vec![0],
+        };
+        assert_eq!(records.apply(put("a", 0, 1, false)), Ok(()));
+        assert_eq!(records.apply(replace("b")), Ok(()));
+        assert_eq!(records.apply(replace("c")), Err(ConfigureError::Unknown));
+        assert_eq!(Vec::from_iter(records.by_name.keys()), ["b"]);
     }
 
     #[test]

@@ -228,6 +228,7 @@ impl Router {
                     continue;
                 }
 
+                let command = self.unfenced(at, command)?;
                 context.traffic = Traffic {
                     read_bytes: (before - commands.len()) as u64,
                     ..Traffic::default()
@@ -296,6 +297,7 @@ impl Router {
                         run: at.run,
                         last_request: 0,
                         is_silent: Added::default(),
+                        fence: Added::default(),
                     },
                 );
                 Some(0)
@@ -495,8 +497,20 @@ impl Router {
 
             // `apply_chunks` has already recorded the run.
             Command::NodeUp => {}
-            Command::NodeDown { node, run } => self.detach_node(NodeRun { node, run }, context),
-            Command::NodeSilent { node, run } => self.mark_silent(NodeRun { node, run }, context),
+            Command::NodeDown { node, run } => {
+                self.fence_off(NodeRun { node, run });
+                self.detach_node(NodeRun { node, run }, context);
+            }
+            Command::NodeSilent { node, run } => {
+                self.fence_off(NodeRun { node, run });
+                self.mark_silent(NodeRun { node, run }, context);
+            }
+            // `apply_chunks` has unwrapped each step whose fence is current.
+            Command::Fenced { .. } => configured(Err(ConfigureError::Fenced), context),
+            Command::ReturnRouted => {
+                self.return_all_routed(context);
+                configured(Ok(()), context);
+            }
             Command::ForgetNode { node } => {
                 if let Some(record) = self.nodes.remove(&node) {
                     let gone = NodeRun {
@@ -513,7 +527,12 @@ impl Router {
                 domain,
                 limits,
                 expected,
-            } => configured(self.configure(cluster, domain, limits, expected), context),
+            } => {
+                if self.awaits_takeover() {
+                    context.events.push(ApplyEvent::RouteWaits);
+                }
+                configured(self.configure(cluster, domain, limits, expected), context);
+            }
             Command::SetLimits(ref change) => configured(self.set_limits(change), context),
             Command::PutDomain {
                 name,

@@ -47,6 +47,9 @@ pub enum ConfigureError {
     /// Apps that prepare addresses by nodeprep would take the name for another one.
     #[error("many apps cannot tell this name from another one")]
     Confusable,
+    /// The command is a step of work that its node began before it was lost.
+    #[error("the node has lost contact with the cluster meanwhile")]
+    Fenced,
 }
 
 impl Router {

@@ -11,7 +11,7 @@
 //! No entry of the log makes these changes, since there is no other member that would have to
 //! decide alike.
 
-use super::{Context, Level, NodeRun, Queue, Router, SessionId};
+use super::{Command, Context, Level, NodeRun, Queue, Router, SessionId};
 use crate::module::{Event, Module as _};
 use crate::modules::{erasure, store};
 
@@ -20,6 +20,10 @@ const LEFT_BEHIND: u64 = u64::MAX;
 /// How long restored stanzas wait for their bridge. An administrator must first add members and
 /// correct DNS.
 const RESTORED_SECONDS: u32 = 3600;
+/// The generation of the configuration is a multiple of this from a restore to the take-over. A
+/// backup keeps its level, and that number is the one place that the state of every level has for
+/// this, together with a command that changes it.
+const RESTORED_GENERATION: u64 = 1 << 32;
 
 impl Router {
     /// Goes on without the other nodes, as of the entry `index` at the time `stamp`. `keeper` is
@@ -69,7 +73,10 @@ impl Router {
         self.end_streams(false, index, stamp);
         erasure::restart(&mut self.effects(&mut Context::new(index, stamp, Vec::new())));
         self.emit(Event::Restored, &mut Context::new(index, stamp, Vec::new()));
-        self.hold_routes(true);
+        self.release_routes();
+        self.retry_routes();
+        self.configuration_generation =
+            (self.configuration_generation + 1).next_multiple_of(RESTORED_GENERATION);
         self.former.push((former, index));
         self.forget_unused_ids();
         if !self.former.is_empty() {
@@ -83,6 +90,22 @@ impl Router {
         }
         self.nodes.clear();
         self.removed_nodes.clear();
+    }
+
+    /// Whether this cluster was restored, and has not been told that it replaces its original.
+    pub fn awaits_takeover(&self) -> bool {
+        let generation = self.configuration_generation;
+        generation > 0 && generation.is_multiple_of(RESTORED_GENERATION)
+    }
+
+    /// The command that ends [`Self::awaits_takeover`], and changes nothing else.
+    pub fn takeover(&self) -> Command<'_> {
+        Command::Configure {
+            cluster: &self.cluster,
+            domain: &self.domain,
+            limits: self.limits,
+            expected: self.configuration_generation,
+        }
     }
 
     /// Says where the store's rows are, in a copy of the state from which a cluster will begin.

@@ -70,8 +70,9 @@ pub struct Route {
     pub careful_until: u64,
     /// The numbers of the last [trial pings](trial_ping_id) that were answered.
     pub trials: Vec<u64>,
-    /// Whether the queue comes from a backup, and asks for no link until it grows or any remote
-    /// server connects. So a cluster that is restored for a test sends nothing by itself.
+    /// Whether the queue asks for no link until it grows or any remote server connects. Only the
+    /// stored state of a cluster that release 0.8.0 or an earlier one has restored has such
+    /// routes.
     pub is_held: bool,
     /// The first stanza of the queue, and the number of failed links on which it was written.
     writes: (Position, u32),
@@ -187,14 +188,23 @@ impl Router {
         }
     }
 
-    /// Holds or releases the queues of all routes. See [`Route::is_held`].
-    pub(super) fn hold_routes(&mut self, is_held: bool) {
+    /// Lets each route ask for a link. See [`Route::is_held`].
+    pub(super) fn release_routes(&mut self) {
         let waiting = self.routes().filter(|it| !it.1.queue.is_empty());
         let ids: Vec<SessionId> = waiting.map(|it| it.0).collect();
-        self.routes.history.has_held = is_held && !ids.is_empty();
+        self.routes.history.has_held = false;
         for id in ids {
             if let Some(route) = self.route_mut(id) {
-                route.is_held = is_held;
+                route.is_held = false;
+            }
+        }
+    }
+
+    /// Ends the back-off of all routes, whose failures were those of another cluster.
+    pub(super) fn retry_routes(&mut self) {
+        for id in Vec::from_iter(self.routes.ids()) {
+            if let Some(route) = self.route_mut(id) {
+                route.retry_soon();
             }
         }
     }

@@ -107,7 +107,7 @@ impl Command<'_> {
             Stanzas Bind Resume Detach Acknowledge Unconfirmed Keep Evict Expire BindResource Enable DetachTimeout Condense
             BindTemporary Authorize Poll;
             NodeUp NodeDown ForgetNode Configure PutBridge RotateSecret RetireSecret RemoveBridge PutUser RemoveUser LimitBridge
-            ShareBridge Raise ServeRooms DestroyRoom TellDepartures SetLimits PutDomain Tick NodeSilent
+            ShareBridge Raise ServeRooms DestroyRoom TellDepartures SetLimits PutDomain Tick NodeSilent Fenced ReturnRouted
         )
     }
 }

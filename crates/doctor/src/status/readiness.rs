@@ -49,6 +49,10 @@ fn advice(status: &NodeStatus) -> Fix {
              admin request `drain`",
             format!("wait until the pod has stopped; {PLAN}"),
         ),
+        _ if why == reason::PORT_CLOSED => {
+            Fix::new("stop the program that has taken the port, which the node's log names")
+                .then("the node then resumes automatically")
+        }
         _ if why == reason::TOO_OLD => Fix::new(TooOld::FIX),
         _ if why == OUTDATED => Fix::new(
             "start the members that were running most recently: after they elect a leader, this \

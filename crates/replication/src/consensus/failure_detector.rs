@@ -22,7 +22,7 @@ use bytes::Bytes;
 use futures::future::join_all;
 use tokio::time::Instant;
 use xmpp_base::system::HashMap;
-use xmpp_core::router::{Command, Level, NodeRun, Router, Session};
+use xmpp_core::router::{Command, Level, NodeRecord, NodeRun, Router, Session};
 
 use super::{Consensus, rpc};
 
@@ -194,8 +194,15 @@ impl FailureDetector {
                 Verdict::Silent
             };
 
-            // A run without sessions has nothing to lose, and needs no command.
-            Some((self.vacated.occupied(&router, node, has_sessions)?, verdict))
+            // The first verdict fences off the work of any run. Apart from that, a run without
+            // sessions has nothing to lose, and needs no command.
+            let record = router.node(node);
+            let unfenced = record.filter(|it| router.level() >= Level::FENCES && !*it.is_silent);
+            let at = match unfenced {
+                Some(NodeRecord { run, .. }) => NodeRun { node, run },
+                None => self.vacated.occupied(&router, node, has_sessions)?,
+            };
+            Some((at, verdict))
         };
         self.lost.iter().filter_map(suspect).collect()
     }

@@ -108,8 +108,7 @@ impl Consensus {
         if term.is_some_and(|term| !self.leads_in(term)) {
             return Err(ConsensusError::NotLeader(self.leader_member()));
         }
-        let expect = |request| (request, self.applied.expect_decision(request));
-        let (request, decision) = self.proposals.propose_with(command, expect);
+        let (request, decision) = steps::propose(&self.proposals, &self.applied, command);
         if term.is_some() {
             self.proposals.bind_to_term(request);
         }

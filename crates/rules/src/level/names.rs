@@ -550,4 +550,10 @@ impl Level {
 
     /// A message keeps its push notification if that is merged with a retry or a call.
     pub const PUSH_MERGING: Self = V0_9;
+    /// The steps of work that a member began before it was lost have no effect.
+    pub const FENCES: Self = V0_9;
+    /// A restored cluster can return the stanzas that wait for other servers.
+    pub const RETURNED_ROUTES: Self = V0_9;
+    /// The cluster remembers that an OpenID Connect issuer verifies addresses.
+    pub const ISSUER_FLAGS: Self = V0_9;
 }

@@ -6,6 +6,7 @@ use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde::Serialize;
 use serde_json::Value;
+use xmpp_admin::urls::with_origins;
 
 use crate::api::to_json;
 use crate::crd::{XmppCluster, XmppClusterSpec, XmppClusterStatus};
@@ -72,6 +73,15 @@ struct ContainerExcerpt<'a> {
 }
 
 pub(super) fn resource(resource: &XmppCluster) -> Value {
+    let mut spec = resource.spec.clone();
+    for application in &mut spec.applications {
+        let webhook = application.webhook.iter_mut().map(|it| &mut it.url);
+        let approval = application.approve.iter_mut().map(|it| &mut it.url);
+        for url in webhook.chain(approval) {
+            *url = with_origins(url);
+        }
+    }
+
     let meta = &resource.metadata;
     to_json(&ResourceExcerpt {
         metadata: MetadataExcerpt {
@@ -81,7 +91,7 @@ pub(super) fn resource(resource: &XmppCluster) -> Value {
             generation: meta.generation,
             creation_timestamp: meta.creation_timestamp.as_ref(),
         },
-        spec: &resource.spec,
+        spec: &spec,
         status: resource.status.as_ref(),
     })
 }

@@ -84,13 +84,20 @@ async fn a_restored_cluster_replaces_its_original_unless_it_is_isolated() {
     let held = HeldBack {
         deletions: Some(1),
         webhooks: true,
+        ..HeldBack::default()
     };
     let (mut world, member) = original("127.88.71.201").await;
-    member.state().awaits_takeover = Some(held);
+    member.state().awaits_takeover = Some(held.clone());
     assert_eq!(settle(&mut world).await, ["take_over"]);
 
+    member.state().awaits_takeover = Some(HeldBack {
+        requests: vec!["remove_domain a.test".to_owned()],
+        ..held.clone()
+    });
+    assert_eq!(settle(&mut world).await, ["drop_held", "take_over"]);
+
     annotate(&mut world, COPY_OF, "prod/xmpp:calls/xmpp").await;
-    member.state().awaits_takeover = Some(held);
+    member.state().awaits_takeover = Some(held.clone());
     settle(&mut world).await;
     assert_eq!(world.condition("Isolated").0, "True");
     assert_eq!(member.state().awaits_takeover, Some(held));

@@ -52,23 +52,40 @@ fn a_restored_or_recovered_cluster_sends_what_waited() {
 }
 
 #[test]
-fn a_restored_cluster_dials_no_server_by_itself() {
+fn a_restored_cluster_awaits_its_takeover_whatever_it_sends_or_receives() {
     let mut fixture = busy();
-    write(&mut fixture, "eve@other.test", "3");
     let mut router = fixture.harness.router.clone();
+    assert!(!router.awaits_takeover());
     router.restore("new", 1000, 7);
+    let router = restored(&snapshot(&router)).expect("whole");
     fixture.harness.continue_with(router, 1000);
-    let wanted = |router: &Router| router.routes().filter_map(|it| it.1.wants_link()).count();
-    assert_eq!(wanted(&fixture.harness.router), 0);
 
     let stream = fixture.harness.propose(1, &rooms::client("ann", 50, "r"));
-    fixture.harness.take_events();
     let message = chat(&full("ann"), BOB, "4");
     fixture.harness.send(1, 50, stream, &[&message]);
-    assert!(fixture.harness.events.contains(&ApplyEvent::RouteWaits));
-    assert_eq!(wanted(&fixture.harness.router), 1);
     fixture.harness.receive_on(1, (DOMAIN, "third.test"), &[]);
-    assert_eq!(wanted(&fixture.harness.router), 2);
+    let held = fixture.harness.router.clone();
+    assert!(held.awaits_takeover());
+
+    fixture.harness.take_events();
+    fixture.harness.propose(1, &held.takeover());
+    assert!(fixture.harness.events.contains(&ApplyEvent::RouteWaits));
+    let mut router = fixture.harness.router.clone();
+    assert!(!router.awaits_takeover());
+    assert_eq!(router.limits(), held.limits());
+    router.restore("newer", 2000, 8);
+    assert!(router.awaits_takeover());
+}
+
+#[test]
+fn the_senders_of_returned_stanzas_get_errors() {
+    let mut fixture = busy();
+    let before = route(&fixture).1.returned;
+    assert_ne!(queued(&fixture, REMOTE), NONE);
+    fixture.harness.propose(1, &Command::ReturnRouted);
+    assert_eq!(queued(&fixture, REMOTE), NONE);
+    assert!(route(&fixture).1.returned > before);
+    check(&fixture.harness.router);
 }
 
 #[test]

@@ -105,3 +105,24 @@ fn silence_concerns_one_run_of_a_node() {
 
     assert!(cluster.router.is_reachable(cluster.session(1)));
 }
+
+#[test]
+fn a_verdict_ends_the_work_that_a_node_has_begun_before_it() {
+    let at = NodeRun { node: 2, run: 1 };
+    for verdict in [SILENT, Command::NodeDown { node: 2, run: 1 }] {
+        let mut cluster = cluster();
+        let adds = |cluster: &mut Harness, domain: &str, fence| {
+            let sealed = b"s";
+            let step = &Command::PutBridge { domain, sealed }.encode();
+            cluster.propose(2, &Command::Fenced { fence, step });
+            cluster.router.bridge(domain).is_some()
+        };
+        assert!(adds(&mut cluster, "early.test", 0));
+
+        cluster.propose(1, &verdict);
+        cluster.router = restored(&snapshot(&cluster.router)).expect("readable");
+        assert_eq!(cluster.router.fence(at), Some(1));
+        assert!(!adds(&mut cluster, "late.test", 0));
+        assert!(adds(&mut cluster, "new.test", 1));
+    }
+}

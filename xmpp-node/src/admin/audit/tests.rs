@@ -112,6 +112,7 @@ fn every_request_is_logged_with_all_its_values_and_without_its_secrets() {
 fn secrets_in_urls_and_in_misplaced_keys_are_left_out() {
     for domain in [
         json!({"directory": {"hook": {"url": "https://a.test/in?key=s3cr3t", "secret": ""}}}),
+        json!({"directory": {"hook": {"url": "https://a.test/in/s3cr3t", "secret": ""}}}),
         json!({"directory": {"ldap": {"urls": ["ldap://ann:s3cr3t@a.test"]}}}),
         json!({"tokens": {"keys": {"jwks_url": "https://ann:s3cr3t@a.test/keys?s3cr3t"}}}),
         json!({"name": "a.test", "certificate": {"chain": "-----BEGIN PRIVATE KEY-----\ns3cr3t", "key": ""}}),

@@ -1,18 +1,22 @@
 //! The values of a request as `field=value` pairs, without secrets.
 //!
 //! Each `Secret` is redacted by its type. Other texts can hide one too, so PEM is left out, and a
-//! URL loses its user and its query.
+//! URL keeps only its origin, unless its field is one of [`PUBLIC_URLS`].
 //!
 //! Bounds: [`MAX_VALUE_CHARS`] for a field or a value, [`MAX_LINE_BYTES`] for a line, and
 //! [`MAX_LINES`] for a request.
 
 use serde_json::Value;
+use xmpp_admin::urls::with_origins;
 use xmpp_node_api::admin::{Redacted, Request};
 
 const MAX_VALUE_CHARS: usize = 256;
 const MAX_LINE_BYTES: usize = 4096;
 /// Enough for the largest list of erasure targets.
 const MAX_LINES: usize = 32;
+/// The fields whose URL has no secret path: that of a file that is deleted, and those that users
+/// or their apps see.
+const PUBLIC_URLS: [&str; 3] = ["url", "upload.url", "domain.directory.oidc.issuer"];
 
 /// The values in as few lines as possible; none for a request without fields.
 pub(in crate::admin) fn values(request: &Request) -> Vec<String> {
@@ -57,6 +61,9 @@ fn flatten(path: &str, value: &Value, pairs: &mut Vec<String>) {
                 flatten(&format!("{path}[{index}]"), value, pairs);
             }
         }
+        Value::String(text) if PUBLIC_URLS.contains(&path) && is_plain_url(text) => {
+            pairs.push(format!("{path}={}", quoted(text)));
+        }
         Value::String(text) => pairs.push(format!("{}={}", word(path), word(text))),
         Value::Object(_) | Value::Array(_) | Value::Null | Value::Bool(_) | Value::Number(_) => {
             pairs.push(format!("{}={value}", word(path)));
@@ -64,10 +71,19 @@ fn flatten(path: &str, value: &Value, pairs: &mut Vec<String>) {
     }
 }
 
+/// Whether a text is a URL without a user, a query and a fragment.
+fn is_plain_url(text: &str) -> bool {
+    text.starts_with("http") && !text.contains(['@', '?', '#', ' '])
+}
+
+fn word(text: &str) -> String {
+    quoted(&without_credentials(text))
+}
+
 /// A text that cannot be mistaken for further pairs: in single quotes if necessary, with each quote
 /// inside doubled.
-fn word(text: &str) -> String {
-    let mut text = without_credentials(text).replace(char::is_control, " ");
+fn quoted(text: &str) -> String {
+    let mut text = text.replace(char::is_control, " ");
     if let Some((end, _)) = text.char_indices().nth(MAX_VALUE_CHARS) {
         text.replace_range(end.., "...");
     }
@@ -77,22 +93,10 @@ fn word(text: &str) -> String {
     }
 }
 
-/// The text without PEM, and without the users and the queries of its URLs.
+/// The text without PEM, and with only the origins of its URLs.
 pub(super) fn without_credentials(text: &str) -> String {
-    if let Some((before, _)) = text.split_once("-----BEGIN") {
-        return format!("{}PEM", without_credentials(before));
+    match text.split_once("-----BEGIN") {
+        Some((before, _)) => format!("{}PEM", with_origins(before)),
+        None => with_origins(text),
     }
-    let of_word = |word: &str| {
-        let Some((scheme, rest)) = word.split_once("://") else {
-            return word.to_owned();
-        };
-        let (rest, query) = rest
-            .split_once('?')
-            .map_or((rest, ""), |(it, _)| (it, "?REDACTED"));
-        let (user, rest) = rest
-            .rsplit_once('@')
-            .map_or(("", rest), |(_, it)| ("REDACTED@", it));
-        format!("{scheme}://{user}{rest}{query}")
-    };
-    text.split(' ').map(of_word).collect::<Vec<_>>().join(" ")
 }

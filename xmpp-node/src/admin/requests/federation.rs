@@ -140,6 +140,11 @@ pub(super) async fn try_federation(
     let remote = remote_domain("remote", remote)?;
     let (local, first) = {
         let router = node.streams.applied.router();
+        if router.awaits_takeover() {
+            let text = "this cluster was restored, and connects to no other server yet";
+            return Err(AdminError::conflict(text)
+                .with_fix("if the original is permanently gone, run `xmpp cluster take-over`"));
+        }
         if router.is_domain_taken(&remote) {
             let text = format!("remote: {remote} is a local domain");
             return Err(AdminError::invalid(text).with_fix("name the domain of another server"));

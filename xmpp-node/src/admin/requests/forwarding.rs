@@ -1,10 +1,10 @@
 //! Forwards changes of membership and of the level, which only the leader can make, to the leader.
 //! So no client needs to find the leader itself.
 //!
-//! A request is forwarded once. If the node that gets it does not lead, or if the leader cannot be
-//! reached, the answer is [`ErrorCode::NotLeader`]. The admin port of the first node has checked
-//! the caller's role. The leader's peer port requires the role of a node, and accepts no other
-//! admin requests than these.
+//! A request is forwarded over one link only. While no member takes it as the leader, it waits for
+//! an election, and in the end the answer is [`ErrorCode::NotLeader`]. The admin port of the first
+//! node has checked the caller's role. The leader's peer port requires the role of a node, and
+//! accepts no other admin requests than these.
 //!
 //! Bounds: [`MAX_BYTES`] for a request, and [`FORWARD_TIMEOUT`] for its answer. The link bounds
 //! their number.
@@ -16,7 +16,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use serde_json::Value;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, Runs};
 use xmpp_replication::consensus::Consensus;
 use xmpp_replication::consensus::handover::REACH;
@@ -27,6 +27,7 @@ use xmpp_replication::poison::exchange;
 use super::federation::{self, federation_for_peer};
 use super::invitation::{REVOKE, enrol, revoke};
 use super::membership::member_id;
+use super::outcome::OUTCOME_TIMEOUT;
 use super::{fulfil, store_check};
 use crate::node::Node;
 use crate::node::departure::LEAVE;
@@ -43,25 +44,34 @@ const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a member may take to learn that the leader has removed itself, and how often it looks.
 const REMOVAL_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Fulfils a request here, or forwards it to the leader.
 pub(super) async fn fulfil_or_forward(
     node: &Node,
     request: Request,
 ) -> Result<Response, AdminError> {
-    let for_the_leader = (request.runs() == Runs::OnLeader).then(|| request.clone());
-    let result = fulfil(node, request).await;
-    match (result, for_the_leader) {
-        (Err(error), Some(request)) if error.code == ErrorCode::NotLeader => {
-            forward(&node.consensus, &node.peers, &request)
+    if request.runs() != Runs::OnLeader {
+        return fulfil(node, request).await;
+    }
+
+    let is_misdirected = |it: &AdminError| it.code == ErrorCode::NotLeader;
+    let deadline = Instant::now() + node.streams.contact.scaled_timeout(OUTCOME_TIMEOUT);
+    loop {
+        let outcome = match fulfil(node, request.clone()).await {
+            Err(error) if is_misdirected(&error) => forward(&node.consensus, &node.peers, &request)
                 .await
-                .unwrap_or(Err(error))
+                .unwrap_or(Err(error)),
+            outcome => outcome,
+        };
+        if !outcome.as_ref().is_err_and(is_misdirected) || Instant::now() >= deadline {
+            return outcome;
         }
-        (result, _) => result,
+        sleep(RETRY_INTERVAL).await;
     }
 }
 
-/// The leader's answer; `None` if there is no link to the leader.
+/// The leader's answer; `None` if there is no link to the leader, or it is no member any more.
 async fn forward(
     consensus: &Consensus,
     peers: &Peers,
@@ -77,8 +87,8 @@ async fn forward(
     let answer = match link.request(ADMIN, vec![body], FORWARD_TIMEOUT).await {
         Ok(answer) => answer,
         // A leader that removes itself closes its links.
-        Err(_) if removes_leader && sees_removed(consensus, leader).await => {
-            return Some(Ok(Response::Done {}));
+        Err(_) if sees_removed(consensus, leader).await => {
+            return removes_leader.then_some(Ok(Response::Done {}));
         }
         Err(error) => {
             let text = format!("the leader did not respond to the forwarded request: {error}");

@@ -6,8 +6,8 @@ use xmpp_core::modules::operator_records::{self, Command};
 use xmpp_node_api::admin::{AdminError, ErrorCode, OperatorRecords, Secret};
 
 use super::state::{Reader, Writer};
-use super::unfinished::PREFIX;
 use crate::auth::records::{label, open};
+use crate::node::unfinished::PREFIX;
 
 pub(super) async fn put_operator_record(
     state: &Writer,
@@ -16,13 +16,10 @@ pub(super) async fn put_operator_record(
     part: u16,
     more: bool,
 ) -> Result<(), AdminError> {
-    let sealing = state.sealing_key()?;
     let command = match value {
         None => Command::Remove(name),
         Some(value) => Command::Put {
-            sealed: sealing
-                .seal(&label(&name), value.expose().as_bytes())
-                .map_err(|error| failure(&name, error))?,
+            sealed: seal(state, &name, &value)?,
             name,
             part,
             more,
@@ -30,6 +27,12 @@ pub(super) async fn put_operator_record(
     };
 
     Ok(state.propose(&command.into()).await?)
+}
+
+pub(super) fn seal(state: &Reader, name: &str, value: &Secret) -> Result<Vec<u8>, AdminError> {
+    let key = state.sealing_key()?;
+    let sealed = key.seal(&label(name), value.expose().as_bytes());
+    sealed.map_err(|error| failure(name, error))
 }
 
 pub(super) fn list_operator_records(state: &Reader) -> Result<OperatorRecords, AdminError> {

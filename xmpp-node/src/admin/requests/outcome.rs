@@ -15,9 +15,9 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, Runs};
 use xmpp_replication::leader_contact::LeaderContact;
 use xmpp_replication::steps;
 
-use super::dispatch;
 use super::state::Writer;
 use super::unfinished::{orphans_finished, run_to_end};
+use super::{dispatch, takeover};
 use crate::admin::Control as _;
 use crate::admin::routes::AUDITED;
 use crate::node::Node;
@@ -25,12 +25,20 @@ use crate::node::Node;
 /// The changes that run, or that wait for the cluster.
 static UNDER_WAY: Semaphore = Semaphore::const_new(1024);
 /// Long enough for an election, or for the leader to finish a request.
-const OUTCOME_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const OUTCOME_TIMEOUT: Duration = Duration::from_secs(5);
 /// Enough to find that a long outage has just ended.
 const MIN_CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Runs a request. If it is an audited change, it needs a quorum, and is followed to its end.
 pub(crate) async fn carry_out(
+    node: &Node,
+    request: Request,
+    caller: Option<&Application>,
+) -> Result<Response, AdminError> {
+    steps::fenced(&node.streams.applied, follow(node, request, caller)).await
+}
+
+async fn follow(
     node: &Node,
     request: Request,
     caller: Option<&Application>,
@@ -46,6 +54,7 @@ pub(crate) async fn carry_out(
     let _permit = permit.map_err(|_| not_begun("too many changes wait for the cluster"))?;
     require_quorum(node).await?;
     // A repetition must neither undo this change, nor hit an object that this change creates.
+    takeover::require_no_held_request(state, &request)?;
     timeout(OUTCOME_TIMEOUT, orphans_finished(node))
         .await
         .map_err(|_| not_begun("the leader is finishing a request of a lost member"))?;

@@ -155,6 +155,7 @@ impl Writer {
             .map_err(ProposalError::Failed)?;
 
         self.submit(command).await.map_err(|error| match error {
+            ConsensusError::Refused(ConfigureError::Fenced) => ProposalError::Failed(fenced_off()),
             ConsensusError::Refused(error) => ProposalError::Refused(error),
             error => ProposalError::Failed(failure(&self.consensus, error)),
         })
@@ -206,7 +207,7 @@ impl Deref for Writer {
 pub(super) enum ProposalError {
     /// The router has refused it. Handlers explain the refusals that they expect.
     Refused(ConfigureError),
-    /// The cluster's level is too low for it, or no decision has arrived.
+    /// The cluster's level is too low for it, it was too late, or no decision has arrived.
     Failed(AdminError),
 }
 
@@ -217,6 +218,12 @@ impl From<ProposalError> for AdminError {
             ProposalError::Failed(error) => error,
         }
     }
+}
+
+fn fenced_off() -> AdminError {
+    let text = "this node has lost contact with the cluster, which has refused its late change";
+    AdminError::new(ErrorCode::Unavailable, text)
+        .with_fix("repeat the request if it is still wanted")
 }
 
 pub(super) fn not_initialized() -> AdminError {

@@ -1,58 +1,35 @@
 //! Lets the cluster finish a request of several commands whose member is lost between them.
 //!
-//! The member stores the request before its first step, and removes that record after the last.
-//! A record whose member has restarted or cannot be reached is an *orphan*, and the leader repeats
-//! its request. Whoever ends first removes the record, which stops the other.
+//! The member stores a [`Record`] before the first step, and removes it after the last. If the
+//! member is lost, the leader takes the record over and repeats its request.
 //!
-//! The records are sealed, and share the storage and the bounds of the operator's.
+//! Below [`Level::FENCES`], nothing stops the steps that the former owner has proposed. The leader
+//! then repeats a request as soon as it cannot reach the owner, and whoever ends first removes the
+//! record, which keeps the other from proposing more.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::join_all;
-use serde::de::Error as _;
-use serde::ser::Error as _;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use serde_json::value::RawValue;
 use tokio_util::sync::CancellationToken;
 use xmpp_base::runtime::ticks;
 use xmpp_core::modules::applications::{self, Application};
 use xmpp_core::modules::{operator_records, shared_roster};
-use xmpp_core::router::{Level, NodeRun};
+use xmpp_core::router::{Level, NodeRun, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, Secret};
 use xmpp_replication::steps;
 
 use super::dispatch;
-use super::operator_records::put_operator_record;
+use super::operator_records::{put_operator_record, seal};
 use super::outcome::not_begun;
 use super::state::{Reader, Writer};
 use super::users::user_name;
-use crate::admin::routes::{Origin, logged};
+use crate::admin::routes::logged;
 use crate::auth::domains::address;
-use crate::auth::records;
 use crate::node::Node;
+use crate::node::unfinished::{self, Origin, Owner, Record, Standing};
 
-/// The name of a record is this, the node, its run, and a number.
-pub(super) const PREFIX: &str = "unfinished request ";
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-
-static NEXT_NUMBER: AtomicU64 = AtomicU64::new(0);
-
-#[derive(Serialize, Deserialize)]
-struct Record {
-    origin: Origin,
-    application: Option<String>,
-    #[serde(serialize_with = "write_request", deserialize_with = "read_request")]
-    request: Request,
-}
-
-fn write_request<S: Serializer>(request: &Request, to: S) -> Result<S::Ok, S::Error> {
-    request.to_tagged().map_err(S::Error::custom)?.serialize(to)
-}
-
-fn read_request<'de, D: Deserializer<'de>>(from: D) -> Result<Request, D::Error> {
-    Request::from_tagged(<&RawValue>::deserialize(from)?.get()).map_err(D::Error::custom)
-}
 
 /// Runs a request, under a record if it can take several steps.
 pub(super) async fn run_to_end(
@@ -69,9 +46,7 @@ pub(super) async fn run_to_end(
         return take_steps(node, state, request, caller).await;
     }
 
-    let NodeRun { node: id, run } = node.streams.proposals.run();
-    let number = NEXT_NUMBER.fetch_add(1, Ordering::Relaxed);
-    let name = format!("{PREFIX}{id} {run} {number}");
+    let name = new_name(node, false);
     let record = Record {
         origin,
         application: caller.map(|it| it.name.clone()),
@@ -81,6 +56,9 @@ pub(super) async fn run_to_end(
 
     let stored = put_operator_record(state, name.clone(), Some(Secret::new(value)), 0, false);
     match stored.await {
+        Err(_) if steps::is_fenced_off(&node.streams.applied) => {
+            Err(not_begun("this node has lost contact with the cluster"))
+        }
         Err(error) if error.code != ErrorCode::Timeout => {
             Err(not_begun("too many requests are under way"))
         }
@@ -95,18 +73,23 @@ pub(crate) async fn finish_orphans(node: &Node) {
     loop {
         ticks::next(CHECK_INTERVAL).await;
         let leads = || node.consensus.leader() == Some(node.consensus.local.id);
-        if leads() && !orphans(node).is_empty() {
+        if leads() && !orphans(node, &state.router()).is_empty() {
             node.streams.contact.caught_up().await;
-            let orphans = orphans(node).into_iter().filter(|_| leads());
-            join_all(orphans.map(|name| repeat(node, state, name))).await;
+            let orphans = orphans(node, &state.router());
+            let repeated = |name| steps::fenced(&node.streams.applied, repeat(node, state, name));
+            join_all(orphans.into_iter().filter(|_| leads()).map(repeated)).await;
         }
     }
 }
 
-/// Waits until there is no orphan.
+/// Waits until the leader has finished the requests of all lost members.
 pub(super) async fn orphans_finished(node: &Node) {
-    let mut applied = node.streams.applied.index();
-    let _ = applied.wait_for(|_| orphans(node).is_empty()).await;
+    let is_resumed = |it| matches!(it, Standing::Owned(owner) if owner.has_resumed);
+    let are_finished = |_: &u64| {
+        let router = node.streams.applied.router();
+        orphans(node, &router).is_empty() && !unfinished::all(&router).any(|(_, it)| is_resumed(it))
+    };
+    let _ = node.streams.applied.index().wait_for(are_finished).await;
 }
 
 /// Whether a request can propose several commands that belong together. A repetition of each of
@@ -151,20 +134,25 @@ async fn finish(
     request: Request,
     caller: Option<&Application>,
 ) -> Result<Response, AdminError> {
+    let taken_over = || {
+        let cause = "this node has lost contact with the cluster, so the leader finishes the \
+                     request, and logs its outcome";
+        Err(AdminError::unknown_outcome(cause))
+    };
     let mut index = state.index();
     let is_removed = |_: &u64| !operator_records::all(&state.router()).contains_key(&name);
     let outcome = tokio::select! {
         biased;
-        _ = index.wait_for(is_removed) => {
-            let cause = "another member has ended the request, and has logged its outcome";
-            return Err(AdminError::unknown_outcome(cause));
-        }
+        _ = index.wait_for(is_removed) => return taken_over(),
         outcome = take_steps(node, state, request, caller) => outcome,
     };
 
     // The caller must not make a further change while this request can still be repeated.
-    let _ = put_operator_record(state, name, None, 0, false).await;
-    outcome
+    let removed = put_operator_record(state, name, None, 0, false).await;
+    match outcome {
+        Err(_) if removed.is_err() && steps::is_fenced_off(&node.streams.applied) => taken_over(),
+        outcome => outcome,
+    }
 }
 
 /// Takes the steps of a request. A refusal tells if some of them have taken effect.
@@ -192,16 +180,20 @@ async fn take_steps(
     }
 }
 
-async fn repeat(node: &Node, state: &Writer, name: String) {
-    let Some((record, caller)) = open_record(state, &name) else {
-        tracing::warn!(name, "an unfinished admin request is dropped");
-        let _ = put_operator_record(state, name, None, 0, false).await;
+async fn repeat(node: &Node, state: &Writer, orphan: String) {
+    let Some((record, caller)) = open_record(state, &orphan) else {
+        tracing::warn!(name = orphan, "an unfinished admin request is dropped");
+        let _ = put_operator_record(state, orphan, None, 0, false).await;
+        return;
+    };
+    let overdue = CancellationToken::new();
+    let adopted = steps::followed(overdue.child_token(), adopt(node, state, orphan, &record));
+    let Some(name) = adopted.await else {
         return;
     };
 
     let request = record.request.name();
     tracing::info!(request, caller = %record.origin.caller, "admin request resumed");
-    let overdue = CancellationToken::new();
     let run = |request| {
         let work = Box::pin(finish(node, state, name, request, caller.as_ref()));
         steps::followed(overdue.clone(), work)
@@ -209,12 +201,42 @@ async fn repeat(node: &Node, state: &Writer, name: String) {
     let _ = logged(record.origin, overdue.clone(), record.request, run).await;
 }
 
+/// Makes this node the owner of an orphan. Returns the record's new name, unless another leader was
+/// first.
+async fn adopt(node: &Node, state: &Writer, old: String, record: &Record) -> Option<String> {
+    if state.router().level() < Level::FENCES {
+        return Some(old);
+    }
+
+    let name = new_name(node, true);
+    let value = Secret::new(serde_json::to_string(record).ok()?);
+    let command = operator_records::Command::Replace {
+        old,
+        sealed: seal(state, &name, &value).ok()?,
+        name: name.clone(),
+    };
+    // A snapshot may skip the decision, so the state tells the outcome.
+    let _ = state.propose(&command.into()).await;
+    let is_adopted = operator_records::all(&state.router()).contains_key(&name);
+    is_adopted.then_some(name)
+}
+
+/// The name for a record of the present work.
+fn new_name(node: &Node, has_resumed: bool) -> String {
+    let applied = &node.streams.applied;
+    let owner = Owner {
+        at: applied.run(),
+        fence: steps::fence(applied).unwrap_or(0),
+        has_resumed,
+    };
+    owner.name(node.recorded_requests.fetch_add(1, Ordering::Relaxed))
+}
+
 /// A record, with its application. `None` if it cannot be read, or its application is gone.
 fn open_record(state: &Reader, name: &str) -> Option<(Record, Option<Application>)> {
     let key = state.sealing_key().ok()?;
     let router = state.router();
-    let value = records::open(&key, name, operator_records::all(&router).get(name)?).ok()?;
-    let record: Record = serde_json::from_str(value.expose()).ok()?;
+    let record = Record::open(&router, &key, name)?;
 
     let caller = match &record.application {
         Some(name) => Some(applications::get(&router, name)?.clone()),
@@ -224,22 +246,18 @@ fn open_record(state: &Reader, name: &str) -> Option<(Record, Option<Application
 }
 
 /// The names of the orphans.
-fn orphans(node: &Node) -> Vec<String> {
-    let router = node.streams.applied.router();
-    let own = node.streams.proposals.run();
-    let is_served = |owner: &str| {
-        let mut numbers = owner.split(' ').map(|it| it.parse::<u64>().ok());
-        let (id, run) = (numbers.next()??, numbers.next()??);
-        Some(match id == own.node {
-            true => run == own.run,
-            false => run == router.node(id)?.run && node.peers.connected(id),
-        })
+fn orphans(node: &Node, router: &Router) -> Vec<String> {
+    let own = node.streams.applied.run();
+    let is_reached = |at: NodeRun| match at.node == own.node {
+        true => at.run == own.run,
+        false => node.peers.connected(at.node),
+    };
+    let is_orphan = |standing| match standing {
+        Standing::Owned(owner) => router.level() < Level::FENCES && !is_reached(owner.at),
+        Standing::Orphan => true,
+        Standing::Held => false,
     };
 
-    let is_orphan = |name: &&String| {
-        let owner = name.strip_prefix(PREFIX);
-        owner.is_some_and(|it| is_served(it) != Some(true))
-    };
-    let names = operator_records::all(&router).keys();
-    names.filter(is_orphan).cloned().collect()
+    let orphans = unfinished::all(router).filter(|(_, it)| is_orphan(*it));
+    orphans.map(|(name, _)| name.clone()).collect()
 }

@@ -12,6 +12,7 @@ use xmpp_node_api::config::ValidationError;
 
 use super::{Answer, Failure, Person, SharedGroup, authorities, fault};
 use crate::auth::http_client::{HttpClient, body};
+use crate::gate::PASS_FOR_LOGINS;
 
 pub(super) struct Hook {
     settings: admin::Hook,
@@ -56,6 +57,7 @@ pub(super) fn subject(id: Option<Id>) -> Result<String, DirectoryFault> {
 impl Hook {
     pub(super) fn new(settings: &admin::Hook) -> Result<Self, ValidationError> {
         let client = HttpClient::new(
+            PASS_FOR_LOGINS,
             &settings.url,
             authorities("hook.ca", settings.ca.as_deref())?,
             0,

@@ -271,7 +271,7 @@ impl Ldap {
         url: &str,
         address: SocketAddr,
     ) -> Result<(LdapConnAsync, ldap3::Ldap), LdapError> {
-        let stream = xmpp_outgoing::connect(address).await?;
+        let stream = crate::gate::PASS_FOR_LOGINS.connect(address).await?;
         let stream = StdStream::Tcp(stream.into_std()?);
         LdapConnAsync::with_settings(self.connection.clone().set_std_stream(stream), url).await
     }

@@ -54,7 +54,8 @@ pub(super) struct Oidc {
     settings: admin::Oidc,
     issuer: Issuer,
     connection: Arc<Connection>,
-    /// The flags, such as `email_verified`, that UserInfo has had.
+    /// The flags, such as `email_verified`, that UserInfo has had. This counts until the cluster
+    /// has recorded them, which it cannot below level 11.
     sent_flags: Mutex<BTreeSet<&'static str>>,
     /// Whether the last accepted token lacked the identifying claim, so that its user was
     /// identified by a former one.
@@ -161,9 +162,9 @@ impl Directory {
         let claims = oidc.verify(requester, token.clone()).await?;
         let mut person = oidc.person(users, local, &claims)?;
 
-        let user_info = UserInfo::new(oidc, Credential::Bearer(token));
+        let user_info = UserInfo::new(oidc, *users, Credential::Bearer(token));
         // In a box, since few logins need that memory.
-        Box::pin(user_info.confirm_addresses(users, &person, &claims)).await?;
+        Box::pin(user_info.confirm_addresses(&person, &claims)).await?;
         Box::pin(oidc.settle_groups(users, &mut person, &claims, Lookup::NotMade)).await;
         Ok(self.admit(users, person).await)
     }

@@ -11,6 +11,7 @@ use xmpp_node_api::admin::DirectoryFault;
 use xmpp_node_api::status::NodeRole;
 use xmpp_replication::consensus::Consensus;
 use xmpp_replication::consensus::handover::LeaderDuty;
+use xmpp_replication::steps;
 
 use super::comparison::{SuspectListing, compare};
 use super::ldap::Ldap;
@@ -69,9 +70,9 @@ impl Directory {
     async fn keep_comparing(&self, ldap: &Ldap, users: &Users<'_>, consensus: &Consensus) {
         let suspect_listing = Mutex::default();
         loop {
-            let outcome = ldap
-                .at_any_server(|session| compare(self, session, users, &suspect_listing))
-                .await;
+            let comparison =
+                ldap.at_any_server(|session| compare(self, session, users, &suspect_listing));
+            let outcome = steps::fenced(users.applied, comparison).await;
             let pause = if outcome.is_ok() {
                 *suspect_listing.lock() = SuspectListing::default();
                 ldap.period()

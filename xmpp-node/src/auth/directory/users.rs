@@ -8,7 +8,7 @@ use tracing::info;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::accounts::local_accounts::{self, Mark};
 use xmpp_core::modules::accounts::{self, Account, DisabledBy};
-use xmpp_core::modules::groups::claims;
+use xmpp_core::modules::groups::{claims, flags};
 use xmpp_core::modules::shared_roster::{self, Membership, Source};
 use xmpp_core::modules::{devices, groups, origins};
 use xmpp_core::router::{Command, ConfigureError, Level, Router};
@@ -351,6 +351,14 @@ impl Users<'_> {
         }
     }
 
+    /// Records that the issuer sends a flag. If that fails, the next login repeats it.
+    pub(super) async fn note_flag(&self, flag: flags::Flag) {
+        if self.level() >= Level::ISSUER_FLAGS && !flags::is_sent(&self.applied.router(), &flag) {
+            let command = groups::Command::NoteFlag(flag);
+            let _ = self.propose(command.into(), UpdateError::Undecided).await;
+        }
+    }
+
     /// The log-in of somebody who was just admitted.
     pub(super) fn login(&self, person: Person) -> Login {
         let address = self.address(&person.local);
@@ -424,9 +432,7 @@ impl Users<'_> {
     }
 
     async fn propose(&self, command: Command<'_>, if_full: UpdateError) -> Result<(), UpdateError> {
-        let proposals = self.proposals;
-        let applied = self.applied;
-        let decision = proposals.propose_with(&command, |request| applied.expect_decision(request));
+        let (_, decision) = steps::propose(self.proposals, self.applied, &command);
         match steps::decision(decision, self.contact.scaled_timeout(COMMIT_TIMEOUT)).await {
             Some(Ok(())) => Ok(()),
             Some(Err(ConfigureError::Full)) => Err(if_full),

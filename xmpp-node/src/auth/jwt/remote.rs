@@ -27,6 +27,7 @@ use xmpp_base::system::HashMap;
 use super::keys::{self, Keys};
 use crate::auth::http_client::{HttpClient, body, causes};
 use crate::auth::outage::{Outage, Unanswered};
+use crate::gate::PASS_FOR_LOGINS;
 
 /// The bounds of how long keys are kept, in seconds.
 const LIFETIME: RangeInclusive<u64> = 60..=6 * 3600;
@@ -104,7 +105,7 @@ impl Remote {
             files: Mutex::default(),
             last_error: Mutex::default(),
             outage: Outage::default(),
-            client: HttpClient::new(url, None, 3),
+            client: HttpClient::new(PASS_FOR_LOGINS, url, None, 3),
         }
     }
 

@@ -164,6 +164,11 @@ fn scan(links: &Links, known: &HashMap<SessionId, Wanted>) -> HashMap<SessionId,
     let now = Instant::now();
     let node = links.applied.run().node;
     let mut wanted = HashMap::default();
+    // Each attempt would fail at the gate, and in the end return the stanzas.
+    if router.awaits_takeover() {
+        return wanted;
+    }
+
     for (id, session, route) in router.routes() {
         let Some(since) = session.wants_link() else {
             continue;

@@ -4,6 +4,7 @@
 use std::fmt::Debug;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -13,6 +14,9 @@ use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite};
 use xmpp_core::srv::Target;
 use xmpp_net::dns::{self, Resolver};
+use xmpp_replication::applied_state::AppliedState;
+
+use crate::gate;
 
 /// A connection.
 pub trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -36,12 +40,20 @@ pub trait Network: Debug + Send + Sync {
 }
 
 /// The network of this host. It creates its resolver for the first lookup.
-#[derive(Debug, Default)]
-pub struct SystemNetwork {
+#[derive(Debug)]
+pub(crate) struct SystemNetwork {
+    applied: Arc<AppliedState>,
     resolver: Mutex<Option<Resolver>>,
 }
 
 impl SystemNetwork {
+    pub(crate) const fn new(applied: Arc<AppliedState>) -> Self {
+        Self {
+            applied,
+            resolver: Mutex::new(None),
+        }
+    }
+
     async fn lookup(&self, name: &str, kind: RecordType) -> io::Result<Vec<RData>> {
         // DNS cannot have records for a name that is too long for it.
         let Ok(name) = Name::from_ascii(name) else {
@@ -97,7 +109,8 @@ impl Network for SystemNetwork {
     }
 
     async fn connect(&self, address: SocketAddr) -> io::Result<Box<dyn Socket>> {
-        let socket = xmpp_outgoing::connect(address).await?;
+        let pass = gate::pass(&self.applied.router()).map_err(io::Error::other)?;
+        let socket = pass.connect(address).await?;
         let options = SockRef::from(&socket);
         // The kernel must not deliver the rest of an abandoned link later: the next link sends
         // those stanzas again.

@@ -21,6 +21,7 @@ use xmpp_core::modules::acme::Settings;
 
 use super::plan::DAY;
 use crate::auth::http_client::{HttpClient, body, causes};
+use crate::gate::Pass;
 
 /// What is authenticated with the sealed account key.
 const LABEL: &str = "ACME account key";
@@ -47,13 +48,13 @@ pub(super) struct Ca {
 pub(super) type RetryAfter = Arc<AtomicU64>;
 
 impl Ca {
-    pub(super) fn new(settings: &Settings, account_key: Vec<u8>) -> Self {
+    pub(super) fn new(pass: Pass, settings: &Settings, account_key: Vec<u8>) -> Self {
         // The request that set them has checked them. If they cannot be read, nobody is trusted.
         let authorities = settings.ca.as_ref();
         let authorities =
             authorities.map(|it| xmpp_files::pem::stored_certificates(it).unwrap_or_default());
         Self {
-            client: HttpClient::new(&settings.directory, authorities, 0),
+            client: HttpClient::new(pass, &settings.directory, authorities, 0),
             directory: settings.directory.clone(),
             account_key,
             registering: tokio::sync::Mutex::new(()),

@@ -10,6 +10,7 @@ use reqwest::redirect::{Attempt, Policy};
 use xmpp_outgoing::{Route, Trust};
 
 use crate::auth::http_client::body;
+use crate::gate::Pass;
 
 /// The path of challenges (RFC 8555, 8.3).
 pub(super) const PATH: &str = "/.well-known/acme-challenge/";
@@ -25,13 +26,13 @@ pub(super) fn answer(cluster: &str) -> String {
 }
 
 /// Sends the test to `host`, and returns why it did not reach a member of `cluster`.
-pub(super) async fn reaches(host: &str, cluster: &str) -> Result<(), String> {
+pub(super) async fn reaches(pass: Pass, host: &str, cluster: &str) -> Result<(), String> {
     let url = format!("http://{host}{PATH}{TOKEN}");
-    let result = fetch(&url, cluster).await;
+    let result = fetch(pass, &url, cluster).await;
     result.map_err(|cause| format!("{url} does not reach this cluster: {cause}"))
 }
 
-async fn fetch(url: &str, cluster: &str) -> Result<(), String> {
+async fn fetch(pass: Pass, url: &str, cluster: &str) -> Result<(), String> {
     let redirect = |attempt: Attempt<'_>| {
         let is_usual = matches!(attempt.url().port_or_known_default(), Some(80 | 443));
         match (is_usual, attempt.previous().len()) {
@@ -40,7 +41,8 @@ async fn fetch(url: &str, cluster: &str) -> Result<(), String> {
             (false, _) => attempt.error("CAs follow redirects only to the ports 80 and 443"),
         }
     };
-    let client = xmpp_outgoing::builder(Route::Direct, Trust::Anything)
+    let client = pass
+        .http(Route::Direct, Trust::Anything)
         .map_err(|error| error.to_string())?
         .redirect(Policy::custom(redirect))
         .connect_timeout(CONNECT_TIMEOUT)

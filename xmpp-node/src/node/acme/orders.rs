@@ -19,6 +19,7 @@ use xmpp_core::modules::acme::{self, Record, Settings, State};
 
 use super::ca::Ca;
 use super::plan::{self, Situation, Step};
+use crate::gate::{self, Pass};
 use crate::node::Node;
 
 const MAX_JOBS: usize = 16;
@@ -45,6 +46,7 @@ pub(super) async fn run(node: Arc<Node>) {
 
 struct Leader {
     node: Arc<Node>,
+    pass: Pass,
     sealing: Arc<SealingKey>,
     generation: u64,
     settings: Settings,
@@ -55,12 +57,14 @@ impl Leader {
     fn new(node: Arc<Node>) -> Option<Self> {
         let router = node.streams.applied.router();
         let state = acme::state(&router);
+        let pass = gate::pass(&router).ok()?;
         Some(Self {
             node: Arc::clone(&node),
+            pass,
             sealing: node.streams.sealing.load_full()?,
             generation: state.generation,
             settings: state.settings.clone(),
-            ca: Ca::new(&state.settings, state.account_key.clone()),
+            ca: Ca::new(pass, &state.settings, state.account_key.clone()),
         })
     }
 

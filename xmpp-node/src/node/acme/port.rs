@@ -23,6 +23,7 @@ use xmpp_net::http_server::{self, Plain};
 use xmpp_node_api::config::floating_listeners;
 
 use super::check;
+use crate::gate;
 use crate::node::Node;
 use crate::ports::floating;
 
@@ -83,8 +84,14 @@ async fn serve_at(
         };
         // Members on one host share the port, since any of them can answer.
         let cluster = node.streams.applied.router().cluster().to_owned();
-        let is_shared = error.kind() == io::ErrorKind::AddrInUse
-            && check::reaches(&address.to_string(), &cluster).await.is_ok();
+        let pass = gate::pass(&node.streams.applied.router());
+        let is_shared = match (error.kind(), pass) {
+            (io::ErrorKind::AddrInUse, Ok(pass)) => {
+                let reached = check::reaches(pass, &address.to_string(), &cluster).await;
+                reached.is_ok()
+            }
+            _ => false,
+        };
         let reported = (!is_shared).then(|| error.to_string());
         if node.acme_port_errors.set(address, reported) && !is_shared {
             warn!(%address, %error, "cannot answer ACME challenges");

@@ -25,8 +25,6 @@ pub(super) enum Failure {
     Skipped,
     #[error("the response is not JSON with the result \"yes\" or \"no\"")]
     Malformed,
-    #[error("this cluster is an isolated copy, which calls no hooks")]
-    Isolated,
     #[error("{0}")]
     Request(String),
 }

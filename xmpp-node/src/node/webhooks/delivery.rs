@@ -177,7 +177,15 @@ impl Task {
     }
 
     async fn send(&self, post: Post) -> Result<StatusCode, String> {
-        let open = || Receiver::open(&self.node.streams.sealing, &self.application, &self.webhook);
+        let pass = super::pass(&self.node.streams.applied.router())?;
+        let open = || {
+            Receiver::open(
+                pass,
+                &self.node.streams.sealing,
+                &self.application,
+                &self.webhook,
+            )
+        };
         let receiver = self.receiver.get_or_try_init(open).await?;
         // A replaced URL must get nothing more, although this task is only stopped a little later.
         if !self.is_current() {

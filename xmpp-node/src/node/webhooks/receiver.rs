@@ -22,6 +22,7 @@ use xmpp_outgoing::{Route, Trust};
 use super::addresses::{self, Lookup, Resolver};
 use super::secrets;
 use crate::auth::http_client;
+use crate::gate::Pass;
 
 const TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -46,6 +47,7 @@ pub(in crate::node) struct Post {
 
 impl Receiver {
     pub(in crate::node) async fn open(
+        pass: Pass,
         sealing: &ArcSwapOption<SealingKey>,
         application: &str,
         webhook: &Webhook,
@@ -54,20 +56,21 @@ impl Receiver {
         let application = application.to_owned();
         let webhook = webhook.clone();
 
-        let build = move || Self::new(&application, &webhook, &sealing, addresses::system);
+        let build = move || Self::new(pass, &application, &webhook, &sealing, addresses::system);
         let built = system::spawn_blocking(build).await;
         built.map_err(|it| it.to_string())?
     }
 
     /// Blocks while it reads the CAs of the system.
     fn new(
+        pass: Pass,
         application: &str,
         webhook: &Webhook,
         sealing: &SealingKey,
         lookup: Lookup,
     ) -> Result<Self, String> {
         let url = addresses::parse(&webhook.url).map_err(|it| it.to_string())?;
-        let client = client(&url, webhook.ca.as_deref(), lookup);
+        let client = client(pass, &url, webhook.ca.as_deref(), lookup);
         let client = client.map_err(|it| format!("{it:#}"))?;
 
         let open = |sealed: &Vec<u8>| {
@@ -126,7 +129,7 @@ impl Receiver {
     }
 }
 
-fn client(url: &Url, ca: Option<&str>, lookup: Lookup) -> anyhow::Result<Client> {
+fn client(pass: Pass, url: &Url, ca: Option<&str>, lookup: Lookup) -> anyhow::Result<Client> {
     let own = CertificateDer::pem_slice_iter(ca.unwrap_or_default().as_bytes());
     let own: Vec<_> = own.collect::<Result<_, _>>()?;
     let trust = match ca {
@@ -134,7 +137,8 @@ fn client(url: &Url, ca: Option<&str>, lookup: Lookup) -> anyhow::Result<Client>
         _ => Trust::Only(&own),
     };
 
-    let builder = xmpp_outgoing::builder(Route::Direct, trust)?
+    let builder = pass
+        .http(Route::Direct, trust)?
         .timeout(TIMEOUT)
         .redirect(Policy::none())
         .dns_resolver(Arc::new(Resolver::new(url, lookup)));
@@ -165,7 +169,8 @@ mod tests {
             ..Webhook::default()
         };
         let sealing = SealingKey::generate().expect("random numbers");
-        let receiver = Receiver::new("shop", &webhook, &sealing, record).expect("valid");
+        let pass = crate::gate::pass(&Default::default()).expect("no copy");
+        let receiver = Receiver::new(pass, "shop", &webhook, &sealing, record).expect("valid");
 
         for _ in 0..2 {
             let post = Post {

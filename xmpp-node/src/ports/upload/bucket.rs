@@ -19,7 +19,6 @@ use reqwest::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use reqwest::{RequestBuilder, StatusCode, Url};
 use secrecy::ExposeSecret as _;
 use tokio::time::timeout;
-use xmpp_base::runtime::managed;
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_base::system;
 use xmpp_core::modules::upload::{FileId, Head, SLOT_SECONDS, uploads};
@@ -29,6 +28,7 @@ use xmpp_node_api::admin::{Upload, UploadBucket};
 use self::style::Style;
 use super::headers;
 use crate::connection::StreamContext;
+use crate::gate::{self, Pass};
 use xmpp_outgoing::Route;
 use xmpp_outgoing::s3::{self, AccessKey, Client, DEFAULT_REGION, Settings, Unsigned};
 
@@ -106,7 +106,7 @@ impl Opened {
 impl Bucket {
     /// Sends nothing yet. Without a `style`, it uses the likely one.
     pub(crate) fn new(settings: &UploadBucket, style: Option<Style>) -> Result<Self, String> {
-        managed::check_not_isolated()?;
+        let pass = gate::pass_to_bucket()?;
 
         let endpoint =
             Url::parse(&settings.endpoint).map_err(|error| format!("invalid endpoint: {error}"))?;
@@ -133,7 +133,7 @@ impl Bucket {
             secret: settings.secret_access_key.clone(),
         };
         Ok(Self {
-            client: Client::with_key(place, &key).map_err(|error| error.to_string())?,
+            client: pass.bucket(place, &key)?,
             key,
             prefix: settings
                 .prefix
@@ -150,7 +150,7 @@ impl Bucket {
 
     /// The URL for the PUT of a file. The bucket refuses another length, and another type than a
     /// declared one.
-    pub(super) fn put_url(&self, key: &str, head: &Head) -> Url {
+    pub(super) fn put_url(&self, _: Pass, key: &str, head: &Head) -> Url {
         let length = head.size.to_string();
         let mut headers = vec![("content-length", &*length)];
         headers.extend(head.content_type.as_deref().map(|it| ("content-type", it)));
@@ -196,7 +196,7 @@ impl Bucket {
         Ok(own.map(str::to_owned).collect())
     }
 
-    pub(super) async fn delete(&self, key: &str) -> Result<(), String> {
+    pub(super) async fn delete(&self, _: Pass, key: &str) -> Result<(), String> {
         let path = Path::parse(self.object(key)).map_err(|error| error.to_string())?;
         request("a DELETE", self.client.delete(&path)).await
     }
@@ -213,6 +213,7 @@ impl Bucket {
     /// `key` is not in use.
     pub(crate) async fn probe(&self, key: &str) -> Result<(), String> {
         const PAGE: &str = "<p>This object tests the bucket, and can be deleted.</p>";
+        let pass = gate::pass_to_bucket()?;
         let head = Head {
             name: "probe".to_owned(),
             content_type: Some("text/html".to_owned()),
@@ -221,7 +222,7 @@ impl Bucket {
             attempt: 0,
         };
         let put = |it: &reqwest::Client| {
-            it.put(self.put_url(key, &head))
+            it.put(self.put_url(pass, key, &head))
                 .header(CONTENT_TYPE, "text/html")
                 .body(PAGE)
         };
@@ -252,7 +253,7 @@ impl Bucket {
                 "the test object is missing from the bucket's object list".to_owned()
             })
         };
-        tried.await.and(self.delete(key).await)
+        tried.await.and(self.delete(pass, key).await)
     }
 
     /// Sends a request as a client would.

@@ -16,6 +16,7 @@ use xmpp_replication::consensus::handover::LeaderDuty;
 
 use super::Files;
 use super::bucket::Bucket;
+use crate::gate::{self, Pass};
 
 /// The least time between two checks of the state, while this node leads a cluster with a bucket.
 const SIGNING_PERIOD: Duration = Duration::from_millis(20);
@@ -49,7 +50,7 @@ impl Files {
                 .metrics
                 .upload
                 .observe(&self.context.applied.router());
-            let Some((bucket, keys)) = self.led_bucket() else {
+            let Some((pass, bucket, keys)) = self.led_bucket() else {
                 // Slots may wait already when this node becomes the leader.
                 tokio::select! {
                     () = ticks::next(CHECK_INTERVAL) => {}
@@ -70,7 +71,7 @@ impl Files {
             };
             let mut last = 0;
             for (file, head) in unsigned {
-                let url = bucket.put_url(&keys.object(file), &head);
+                let url = bucket.put_url(pass, &keys.object(file), &head);
                 last = self
                     .context
                     .proposals
@@ -92,10 +93,10 @@ impl Files {
                 let first = state.deletions().first().copied();
                 first.filter(|_| state.held_deletions().is_none())
             };
-            while let Some((deletion, (bucket, keys))) =
+            while let Some((deletion, (pass, bucket, keys))) =
                 next().and_then(|it| Some((it, self.led_bucket()?)))
             {
-                let deleted = delete(&bucket, keys, deletion).await;
+                let deleted = delete(pass, &bucket, keys, deletion).await;
                 self.consensus
                     .note_duty(LeaderDuty::Bucket, deleted.is_err());
                 if let Err(fault) = deleted {
@@ -118,16 +119,17 @@ impl Files {
         }
     }
 
-    /// The bucket, if there is one and this node leads.
-    fn led_bucket(&self) -> Option<(Arc<Bucket>, Keys)> {
+    /// The bucket, if there is one, this node leads, and it may write there.
+    fn led_bucket(&self) -> Option<(Pass, Arc<Bucket>, Keys)> {
         let keys = uploads(&self.context.applied.router()).keys()?;
+        let pass = gate::pass(&self.context.applied.router()).ok()?;
         (self.consensus.leadership().borrow().role == NodeRole::Leader).then_some(())?;
-        Some((self.bucket.get(&self.context)?, keys))
+        Some((pass, self.bucket.get(&self.context)?, keys))
     }
 }
 
 /// Lists and deletes until no object of a deletion is left.
-async fn delete(bucket: &Bucket, keys: Keys, deletion: Deletion) -> Result<(), String> {
+async fn delete(pass: Pass, bucket: &Bucket, keys: Keys, deletion: Deletion) -> Result<(), String> {
     let (prefix, end) = keys.objects(deletion);
     let mut deleted = Vec::new();
     loop {
@@ -139,7 +141,8 @@ async fn delete(bucket: &Bucket, keys: Keys, deletion: Deletion) -> Result<(), S
         if listed == deleted {
             return Err("the bucket still lists deleted objects".to_owned());
         }
-        let each = stream::iter(listed.clone()).map(|key| async move { bucket.delete(&key).await });
+        let each =
+            stream::iter(listed.clone()).map(|key| async move { bucket.delete(pass, &key).await });
         each.buffer_unordered(MAX_DELETIONS)
             .try_collect::<()>()
             .await?;

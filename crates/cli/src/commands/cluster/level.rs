@@ -192,7 +192,6 @@ const EFFECTS: &[&str] = &[
     "offline messages expire with the archive, and files with a room's messages; existing retentions begin that after 7 days (see `xmpp erasure list`)",
     "owners cannot end rooms that are read-only or have a retention",
     "uploads are refused when a tenth of the stores' disks is left",
-    "a cluster that is restored from a later backup calls no webhooks until `xmpp cluster take-over`",
     "a new password from an administrator, an application, a Secret or an import ends the user's sessions",
     "an OpenID Connect login without groups ends the issuer's memberships, if its app has had the claim before",
     "Jitsi neither shows the claims of tokens nor stores private chat, unless presence-identity or store-messages was set",

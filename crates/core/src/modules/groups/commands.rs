@@ -6,7 +6,9 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::directory::{self, DirectoryGroup};
-use super::{MAX_GROUPS, MAX_ROOMS, THIS, adoption, claims, everyone, identity, rename, rooms_of};
+use super::{
+    MAX_GROUPS, MAX_ROOMS, THIS, adoption, claims, everyone, flags, identity, rename, rooms_of,
+};
 use crate::jid::Jid;
 use crate::module::{Event, Fact};
 use crate::modules::shared_roster::{self, MAX_GROUPS_PER_USER, Source, Sources};
@@ -93,12 +95,15 @@ pub enum Command {
     },
     /// Records where a login through an app has had the claim with the groups.
     NoteClaim(claims::App, claims::Delivery),
+    /// Records that an issuer has sent a flag.
+    NoteFlag(flags::Flag),
 }
 
 levels!(Command {
     Put | Remove | SetMember => Level::GROUP_ROOMS,
     Grant | Revoke | Sync | Adopt | Rename | SetListed => Level::GROUP_SOURCES,
     NoteClaim => Level::GROUP_CLAIMS,
+    NoteFlag => Level::ISSUER_FLAGS,
 });
 
 /// What an administrator wants of a group.
@@ -185,6 +190,7 @@ pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), Conf
             Ok(())
         }
         Command::NoteClaim(app, delivery) => claims::record(cx, app, delivery),
+        Command::NoteFlag(flag) => flags::record(cx, flag),
     }
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::claims::Apps;
+use super::flags::Flags;
 use super::identity::Identities;
 use super::seats::Seat;
 use crate::jid::{BareJid, Jid};
@@ -33,6 +34,8 @@ pub(crate) struct State {
     pub(super) unadopted: Added<{ Level::GROUP_SOURCES.0 }, LargeMap<String, ()>>,
     /// The apps of issuers, by domain.
     pub(super) issuer_apps: Added<{ Level::GROUP_CLAIMS.0 }, LargeMap<String, Apps>>,
+    /// The flags of issuers, by domain.
+    pub(super) issuer_flags: Added<{ Level::ISSUER_FLAGS.0 }, LargeMap<String, Flags>>,
 }
 
 /// The rooms of a group.
@@ -124,6 +127,9 @@ impl State {
         if let Some(apps) = self.issuer_apps.get_mut(level) {
             apps.remove(domain);
         }
+        if let Some(flags) = self.issuer_flags.get_mut(level) {
+            flags.remove(domain);
+        }
     }
 
     pub(super) fn set_seat(&mut self, user: &str, room: &str, seat: Option<Seat>) {
@@ -170,7 +176,7 @@ impl Stored for State {
             self.seats.0.checksum() ^ self.issuer_apps.checksum(),
             self.backlog.seats.0.checksum(),
             self.backlog.users.checksum() ^ self.backlog.rosters.checksum(),
-            self.backlog.rooms.checksum(),
+            self.backlog.rooms.checksum() ^ self.issuer_flags.checksum(),
         ];
         if parts == [0; 5] {
             0

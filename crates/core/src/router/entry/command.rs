@@ -332,6 +332,15 @@ pub enum Command<'a> {
         /// The run that is silent.
         run: u64,
     },
+    /// A step of work that is refused if its node has been lost since the work began.
+    Fenced {
+        /// The node's [fence](crate::router::Router::fence) at that time.
+        fence: u32,
+        /// An encoded command without raw bytes.
+        step: &'a [u8],
+    },
+    /// Returns all stanzas that wait for other servers to their senders.
+    ReturnRouted,
 }
 
 levels!(Command<'_> {
@@ -351,6 +360,8 @@ levels!(Command<'_> {
     Poll => Level::BOSH,
     Remote | Route => Level::FEDERATION,
     NodeSilent => Level::SILENT_MEMBERS,
+    Fenced => Level::FENCES,
+    ReturnRouted => Level::RETURNED_ROUTES,
 });
 
 /// What the node knows of a client that wants to be an anonymous user.
@@ -367,7 +378,7 @@ pub struct AnonymousClaims<'a> {
 
 /// The positions in the enum of [`Command::Module`], and of the last command.
 const MODULE: u32 = 30;
-const LAST: u32 = 38;
+const LAST: u32 = 40;
 
 /// The choices for a resource that is bound already (RFC 6120, 7.7.2.2).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -93,7 +93,7 @@ impl Router {
         }
         if self.routes.history.has_held && access != Access::Closed {
             // DNS leads to this cluster, so it is the one that serves the domain.
-            self.hold_routes(false);
+            self.release_routes();
             context.events.push(ApplyEvent::RouteWaits);
         }
         let is_open = access != Access::Closed && self.hear(id, (at, count), context);

@@ -47,6 +47,18 @@ impl Router {
         }
     }
 
+    /// Empties the queues of all routes.
+    pub(in crate::router) fn return_all_routed(&mut self, context: &mut Context) {
+        let error = (
+            StanzaCondition::RemoteServerTimeout.into(),
+            "this server was restored from a backup, and may have delivered this before",
+        );
+        for id in Vec::from_iter(self.routes.ids()) {
+            let items = self.take_routed(id, |_, _| true, context);
+            self.return_routed(id, &items, error, context);
+        }
+    }
+
     /// Removes the chosen items, and the link if there are any. The caller gives them their
     /// outcome.
     pub(super) fn take_routed(

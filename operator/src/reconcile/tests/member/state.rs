@@ -115,6 +115,7 @@ impl State {
 
         Ok(match request {
             "status" => json!(self.status()),
+            "may_restart" => json!({ "allowed": true, "reason": "it is the only member" }),
             "list_bridges" => json!(held.bridges.values().collect::<Vec<_>>()),
             "list_users" => held.passwords.keys().map(|it| self.user(it)).collect(),
             "find_users" => self.find_users(name),
@@ -169,6 +170,7 @@ impl State {
         match request {
             "initialize" => self.cluster_id = fields["cluster_id"].as_str().map(str::to_owned),
             "take_over" => self.awaits_takeover = None,
+            "drop_held" => (self.awaits_takeover.as_mut().expect("it is held").requests).clear(),
             "put_bridge" | "rotate_bridge" => {
                 let secrets = [json!({ "generation": 1, "secret": fields["secret"] })];
                 let bridge = json!({ "name": name, "domain": "example.test", "secrets": secrets });
@@ -427,7 +429,7 @@ impl State {
         status.committed = self.index;
         status.draining = self.draining;
         status.holds_logins = self.holds_logins;
-        status.awaits_takeover = self.awaits_takeover;
+        status.awaits_takeover = self.awaits_takeover.clone();
         status.ready.ok &= !self.draining;
         if let Some(release) = self.release {
             release.clone_into(&mut status.version);

@@ -1,18 +1,26 @@
 //! Tells a restored cluster that it replaces its original, unless it is a drill or a copy.
 
 use xmpp_node_api::admin::Request;
-use xmpp_node_api::status::NodeStatus;
+use xmpp_node_api::status::{HeldWork, NodeStatus};
 use xmpp_rules::Level;
 
 use super::{Results, Run, Setting, State};
 use crate::reconcile::{ReconcileContext, Result};
 
-pub(super) struct Takeover;
+pub(super) enum Takeover {
+    /// These requests were under way during the backup, and the cluster refuses other changes
+    /// meanwhile. Nobody can be asked whether they should go on, and the spec says what is wanted.
+    DropRequests(Vec<String>),
+    Declare,
+}
 
 impl Takeover {
     pub(super) fn read(ctx: &ReconcileContext<'_>) -> Option<Self> {
-        let actual = ctx.started_leader()?.awaits_takeover;
-        (actual.is_some() && !ctx.cluster.is_isolated()).then_some(Self)
+        let held = ctx.started_leader()?.awaits_takeover.as_ref()?;
+        match held.requests.is_empty() {
+            true => (!ctx.cluster.is_isolated()).then_some(Self::Declare),
+            false => Some(Self::DropRequests(held.requests.clone())),
+        }
     }
 }
 
@@ -26,7 +34,19 @@ impl Setting for Takeover {
     }
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
-        run.send("spec.restoreFrom", &Request::TakeOver {}).await?;
+        let request = match self {
+            Self::DropRequests(_) => Request::DropHeld {
+                work: HeldWork::Requests,
+            },
+            Self::Declare => Request::TakeOver {},
+        };
+        run.send("spec.restoreFrom", &request).await?;
+
+        if let Self::DropRequests(names) = self {
+            let names = names.join(", ");
+            let note = format!("under way during the backup, and left unfinished: {names}");
+            run.event("RequestsDropped", note);
+        }
         Ok(())
     }
 

@@ -20,6 +20,7 @@ use xmpp_node_api::config::ValidationError;
 use super::Endpoints;
 use crate::auth::directory::{authorities, clean};
 use crate::auth::http_client::{HttpClient, body, causes};
+use crate::gate::PASS_FOR_LOGINS;
 
 /// The way to the issuer, for all logins of a domain.
 pub(super) struct Connection {
@@ -74,7 +75,7 @@ impl Connection {
     pub(super) fn new(settings: &admin::Oidc) -> Result<Self, ValidationError> {
         let authorities = authorities("oidc.ca", settings.ca.as_deref())?;
         Ok(Self {
-            http: HttpClient::new(&settings.issuer, authorities, 0),
+            http: HttpClient::new(PASS_FOR_LOGINS, &settings.issuer, authorities, 0),
             calls: Semaphore::new(MAX_CALLS),
         })
     }

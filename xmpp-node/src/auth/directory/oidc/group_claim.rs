@@ -40,11 +40,7 @@ impl Oidc {
             return;
         }
 
-        let app = App {
-            domain: users.domain.to_owned(),
-            origin: self.origin(),
-            id: claims.app(),
-        };
+        let app = self.app(users, &claims);
         if claims.has_groups() {
             let delivery = match lookup {
                 Lookup::WithGroups => Delivery::UserInfo,
@@ -73,6 +69,20 @@ impl Oidc {
         match self.settings.shared_groups.is_empty() || self.settings.clear_groups_without_claim {
             true => Vec::new(),
             false => claims::never_delivering(router, domain, &self.origin()),
+        }
+    }
+
+    /// Whether the cluster knows that the app of this login gets the groups from UserInfo.
+    pub(super) fn has_groups_in_user_info(&self, users: &Users<'_>, claims: &Claims<'_>) -> bool {
+        let known = claims::delivery(&users.applied.router(), &self.app(users, claims));
+        known == Some(Delivery::UserInfo)
+    }
+
+    fn app(&self, users: &Users<'_>, claims: &Claims<'_>) -> App {
+        App {
+            domain: users.domain.to_owned(),
+            origin: self.origin(),
+            id: claims.app(),
         }
     }
 

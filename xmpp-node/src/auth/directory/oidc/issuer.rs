@@ -19,6 +19,7 @@ use xmpp_node_api::config::ValidationError;
 use crate::auth::directory::{authorities, fault};
 use crate::auth::http_client::{HttpClient, body, causes};
 use crate::auth::jwt::Tokens;
+use crate::gate::PASS_FOR_LOGINS;
 
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
 const DOUBT_INTERVAL: Duration = Duration::from_secs(10);
@@ -117,7 +118,7 @@ impl Issuer {
         let authorities = authorities("oidc.ca", settings.ca.as_deref())?;
         Ok(Self {
             url: settings.issuer.clone(),
-            client: HttpClient::new(&settings.issuer, authorities, 3),
+            client: HttpClient::new(PASS_FOR_LOGINS, &settings.issuer, authorities, 3),
             keys: Mutex::default(),
             published: Mutex::default(),
             endpoints: Mutex::default(),

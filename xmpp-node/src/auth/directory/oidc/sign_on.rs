@@ -303,7 +303,7 @@ impl<'a> Attempt<'a> {
             access_token: access_token.filter(|_| is_ours),
             subject: all.get("sub").cloned().unwrap_or_default(),
         };
-        let user_info = UserInfo::new(self.oidc, credential);
+        let user_info = UserInfo::new(self.oidc, *users, credential);
 
         let token_has_groups = own.has_groups();
         let mut failure = None;
@@ -323,14 +323,15 @@ impl<'a> Attempt<'a> {
         let is_passing = matches!(failure, Some(Failure::Unavailable(_)));
         match (self.oidc.person(users, local, &all), claims.missing()) {
             (Ok(mut person), _) => {
-                user_info.confirm_addresses(users, &person, &all).await?;
+                user_info.confirm_addresses(&person, &all).await?;
 
                 // A fault must not remove a user from groups that only UserInfo lists. Otherwise
                 // the absent claim counts, since it may be that of somebody who has
                 // left all groups.
                 if let Some(Failure::Unavailable(error) | Failure::Refused(error)) = failure
                     && !claims.has_groups()
-                    && lists_groups.load(Ordering::Relaxed)
+                    && (lists_groups.load(Ordering::Relaxed)
+                        || self.oidc.has_groups_in_user_info(users, &claims))
                 {
                     warn!(%error, "UserInfo fails, so a user keeps the groups of the last login");
                     person.groups = None;

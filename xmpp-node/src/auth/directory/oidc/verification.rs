@@ -7,6 +7,7 @@
 
 use serde_json::{Map, Value};
 use tokio::sync::OnceCell;
+use xmpp_core::modules::groups::flags::{self, Flag};
 use xmpp_node_api::admin::Secret;
 
 use super::claims::{Claims, Verifiable};
@@ -17,6 +18,7 @@ use crate::auth::directory::{Person, Users};
 /// The answer of UserInfo for one login. The issuer is asked at most once.
 pub(super) struct UserInfo<'a> {
     oidc: &'a Oidc,
+    users: Users<'a>,
     credential: Credential,
     answer: OnceCell<Result<Map<String, Value>, Failure>>,
 }
@@ -34,9 +36,10 @@ pub(super) enum Credential {
 }
 
 impl<'a> UserInfo<'a> {
-    pub(super) fn new(oidc: &'a Oidc, credential: Credential) -> Self {
+    pub(super) fn new(oidc: &'a Oidc, users: Users<'a>, credential: Credential) -> Self {
         Self {
             oidc,
+            users,
             credential,
             answer: OnceCell::new(),
         }
@@ -46,8 +49,10 @@ impl<'a> UserInfo<'a> {
     pub(super) async fn claims(&self) -> Result<&Map<String, Value>, &Failure> {
         let answer = self.answer.get_or_init(|| self.ask()).await;
         if let Ok(claims) = answer {
-            let flags = Verifiable::flags_in(claims);
-            self.oidc.sent_flags.lock().extend(flags);
+            for name in Vec::from_iter(Verifiable::flags_in(claims)) {
+                self.oidc.sent_flags.lock().insert(name);
+                self.users.note_flag(self.flag(name)).await;
+            }
         }
         answer.as_ref()
     }
@@ -79,13 +84,12 @@ impl<'a> UserInfo<'a> {
     /// flag.
     pub(super) async fn confirm_addresses(
         &self,
-        users: &Users<'_>,
         person: &Person,
         all: &Map<String, Value>,
     ) -> Result<(), Denial> {
         let settings = &self.oidc.settings;
         let claims = Claims { settings, all };
-        let linked = users.subject(&person.local);
+        let linked = self.users.subject(&person.local);
 
         for address in claims.without_flag(linked.as_deref()) {
             // The account already belongs to this person, so the name proves nothing new.
@@ -133,20 +137,30 @@ impl<'a> UserInfo<'a> {
             }
         };
 
-        match self.oidc.sends(flag) && !is_settled {
+        match self.is_sent(flag) && !is_settled {
             true => Err(claims.unverified(address, &why_unknown).into()),
             false => Ok(()),
+        }
+    }
+
+    /// Whether the issuer is known to verify addresses.
+    fn is_sent(&self, name: &str) -> bool {
+        let is_listed = |it: super::Endpoints| it.claims.iter().any(|it| it == name);
+        let is_recorded = flags::is_sent(&self.users.applied.router(), &self.flag(name));
+        let was_seen = self.oidc.sent_flags.lock().contains(name);
+        is_recorded || was_seen || self.oidc.endpoints().is_some_and(is_listed)
+    }
+
+    fn flag(&self, name: &str) -> Flag {
+        Flag {
+            domain: self.users.domain.to_owned(),
+            issuer: self.oidc.settings.issuer.clone(),
+            name: name.to_owned(),
         }
     }
 }
 
 impl Oidc {
-    /// Whether the issuer is known to verify addresses.
-    fn sends(&self, flag: &str) -> bool {
-        let is_listed = |it: super::Endpoints| it.claims.iter().any(|it| it == flag);
-        self.sent_flags.lock().contains(flag) || self.endpoints().is_some_and(is_listed)
-    }
-
     /// Whether the issuer says which claims it has.
     fn lists_claims(&self) -> bool {
         self.endpoints().is_some_and(|it| !it.claims.is_empty())

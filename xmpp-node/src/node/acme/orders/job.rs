@@ -90,7 +90,7 @@ impl Job<'_> {
         if !self.record.is_ordering {
             let cluster = node.streams.applied.router().cluster().to_owned();
             if !settings.skip_check
-                && let Err(cause) = check::reaches(self.name, &cluster).await
+                && let Err(cause) = check::reaches(self.leader.pass, self.name, &cluster).await
             {
                 node.consensus
                     .note_duty(LeaderDuty::AcmeCheck(self.name.to_owned()), true);

@@ -1,11 +1,14 @@
 //! Reads the end of a log, and removes text that looks like a secret.
 //!
 //! The node logs no secrets, but this does not rely on it. It removes values after words such as
-//! `secret` or `password`, PEM sections, and words as long as keys and digests.
+//! `secret` or `password`, PEM sections, words as long as keys and digests, and all of a URL but
+//! its origin.
 
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::Path;
+
+use xmpp_admin::urls::log_with_origins;
 
 /// The end of a log.
 #[derive(Debug)]
@@ -74,7 +77,8 @@ pub(crate) fn redacted(text: &str) -> String {
             }
             continue;
         }
-        clean.push_str(&without_long_words(&without_named_values(line)));
+        let line = log_with_origins(line);
+        clean.push_str(&without_long_words(&without_named_values(&line)));
         clean.push('\n');
     }
     clean
