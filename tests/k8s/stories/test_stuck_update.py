@@ -34,7 +34,7 @@ def test_the_new_operator_keeps_the_working_revision_and_the_previous_one_can_re
     operator.install()
     cluster.change(bridges=[{"name": "cb1"}])
     eventually(lambda: "cb1" in cluster.bridges(), "the new operator serves it", within=CHANGE)
-    assert MISTYPED in cluster.condition("Reconciled")["message"]
+    eventually(lambda: MISTYPED in cluster.condition("Reconciled")["message"], "the retry after that edit fails too", within=CHANGE)
 
     cluster.change(image=None)
     cluster.becomes_whole(3)

@@ -82,10 +82,9 @@ impl Model {
         let mut slots = self.slots.iter();
         let pod = slots.rposition(|it| it.exists && it.template != self.asked);
         let is_refused = pod.is_some_and(|at| !self.admits(self.asked, at));
-        if let Some(update) = next
-            .to_check()
-            .filter(|_| self.present != self.asked && is_refused)
-        {
+        let are_all_ready = (0..view.replicas).all(|it| view.pod(it).is_some_and(|it| it.ready));
+        let is_checked = self.present != self.asked || are_all_ready;
+        if let Some(update) = next.to_check().filter(|_| is_checked && is_refused) {
             update.obstacle = Some(Obstacle::Refused(String::new()));
         }
 
@@ -319,6 +318,23 @@ fn a_refused_edit_restarts_nothing_and_applies_once_it_is_accepted() {
         model.run(10);
         assert!(model.is_whole_with(1));
     }
+}
+
+#[test]
+fn an_update_that_has_fitted_only_while_a_pod_was_missing_is_refused_again() {
+    let mut model = running(3);
+    model.edit(Template::sized(10));
+    model.run(4);
+    model.delete(1);
+    // The pod returns before the operator has written the StatefulSet.
+    model.revise(&mut model.view());
+    assert_eq!(std::mem::replace(&mut model.present, 0), 1);
+    model.tick();
+    model.present = 1;
+
+    model.run(20);
+    assert_eq!((model.stopped_by_us, model.present), (0, 0));
+    assert!(model.slots.iter().all(|it| !it.hidden), "{model:#?}");
 }
 
 #[test]

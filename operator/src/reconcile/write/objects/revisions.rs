@@ -203,11 +203,18 @@ impl Reconciler {
         let mut set = set.clone();
         update.install_template(&mut set);
 
-        // An update that is offered already is checked only before each deletion.
-        if Revision::id_of(found) == update.built {
-            return Ok(());
+        // An update may have fitted a quota only while a pod was missing. So one that is offered
+        // already is checked again, unless a pod is coming or going, which quotas count late.
+        let are_all_ready = (0..ctx.view.replicas).all(|it| {
+            ctx.view
+                .pod(it)
+                .is_some_and(|it| it.ready && !it.terminating)
+        });
+        match Revision::id_of(found) == update.built {
+            true if are_all_ready => {}
+            true => return Ok(()),
+            false => self.access.check_apply(&set).await?,
         }
-        self.access.check_apply(&set).await?;
 
         set.meta_mut().uid.clone_from(&found.meta().uid);
         match ctx.view.pods.iter().rfind(|it| !update.is_of(it)) {
