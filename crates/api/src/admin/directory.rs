@@ -48,8 +48,8 @@ impl Directory {
             // The path and the query may have a secret.
             Self::Hook(it) => {
                 let (scheme, rest) = it.url.split_once("://").unwrap_or_default();
-                let host = rest.split(['/', '?', '#']).next().unwrap_or_default();
-                format!("hook {scheme}://{host}")
+                let host = rest.split_inclusive(['/', '?', '#']).next();
+                format!("hook {scheme}://{}", host.unwrap_or_default())
             }
         }
     }
