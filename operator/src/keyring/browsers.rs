@@ -9,6 +9,10 @@
 //! or its algorithm, the new key goes into a second Secret, and each member keeps the one that it
 //! has started with.
 
+use serde_json::{Map, Value};
+use xmpp_files::pem::{self, Blocks};
+use xmpp_files::text;
+
 use super::{Data, Secrets, secret};
 use crate::api::{Object, hash, to_json};
 use crate::model::Problem;
@@ -69,7 +73,7 @@ pub fn client_keys(cluster: &Cluster, secrets: &Secrets) -> ClientKeys {
     for (field, name, key, file) in token.into_iter().chain(relays) {
         let given = secrets.given.get(name).and_then(Option::as_ref);
         let kept = own.and_then(|own| own.get(&file));
-        let content = match content(given, key) {
+        let content = match content(given, key).and_then(|it| readable(&file, key, it)) {
             Ok(content) => Some(content),
             Err(problem) => {
                 let after = match kept {
@@ -126,6 +130,28 @@ pub(crate) fn content<'a>(given: Option<&'a Data>, key: &str) -> Result<&'a Vec<
         }
         Some(content) => Ok(content),
     }
+}
+
+/// Refuses a key of tokens that is cut off or of the wrong kind. It would replace the good copy, and
+/// no member could start with either revision.
+fn readable<'a>(file: &str, key: &str, content: &'a Vec<u8>) -> Result<&'a Vec<u8>, Problem> {
+    let decoded = text::decode(content).unwrap_or_default();
+    let fault = if file == token_file(true) {
+        let is_object = serde_json::from_str::<Map<String, Value>>(&decoded).is_ok();
+        (!is_object).then(|| "it is not a JSON object".to_owned())
+    } else if file != token_file(false) {
+        None
+    } else if pem::has_key(&decoded) {
+        Some("it is a private key".to_owned())
+    } else {
+        let mut faults = Blocks::read(content).faults.into_iter();
+        faults.find(|it| it.line.is_some()).map(|it| it.to_string())
+    };
+
+    fault.map_or(Ok(content), |fault| {
+        let what = format!("has an unusable value for {key}: {fault}");
+        Err(Problem::new("SecretIncomplete", what))
+    })
 }
 
 /// The Secret with the files, if it is needed and differs from the present one.
@@ -207,5 +233,12 @@ mod tests {
         assert!(!after.lacking && after.data == found.data);
         let Problem { reason, message } = after.problem.expect("it is empty");
         assert!(reason == "SecretIncomplete" && message.contains("last valid"));
+
+        let cut = holding("public.pem", "-----BEGIN PUBLIC KEY-----\nMIIBIjAN");
+        secrets.given.insert("jwt".to_owned(), cut);
+        let after = client_keys(&cluster, &secrets);
+        assert_eq!(after.data, found.data);
+        let message = after.problem.expect("it is cut off").message;
+        assert!(message.contains("no END line"), "{message}");
     }
 }

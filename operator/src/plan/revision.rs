@@ -172,7 +172,9 @@ impl Revisions {
 
         if !has_destination {
             view.restarts_wait = not_installed;
-            view.restart_only(|pod| offered.obstacle.is_none() && pod.is_dead());
+            // A pod of an earlier edit may fail beside a member that runs.
+            let is_broken = |pod: &Pod| pod.is_dead() || health::fails(pod);
+            view.restart_only(|pod| offered.obstacle.is_none() && is_broken(pod));
         } else if !stranded.is_empty() && ending.is_none() {
             view.restarts_wait = not_installed;
             view.restart_only(|pod| stranded.contains(&pod.ordinal));
@@ -247,6 +249,7 @@ impl Revisions {
             // The failure of the next edit must not undo this one.
             let is_superseded = rollout.completed.is_some()
                 && revision.built != desired.built
+                && revision.obstacle.is_none()
                 && !revision.pods(facts.view).any(health::has_just_restarted);
             changes_no_pod || is_superseded || rollout.has_passed_probation(facts.now)
         };

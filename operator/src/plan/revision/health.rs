@@ -52,6 +52,11 @@ pub(super) fn keeps_restarting(pod: &Pod) -> bool {
     pod.restarts > 1 && has_just_restarted(pod)
 }
 
+/// Whether any container of a pod cannot start, or does not last.
+pub(super) fn fails(pod: &Pod) -> bool {
+    pod.containers == Containers::Failing || keeps_restarting(pod)
+}
+
 /// Whether the kubelet cannot be expected to start a pod's member.
 pub(super) fn is_stranded(view: &View, pod: &Pod) -> bool {
     let is_late = match pod.containers {

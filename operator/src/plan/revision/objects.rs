@@ -26,6 +26,30 @@ struct Stored {
     owner: String,
     #[serde(flatten)]
     revisions: Revisions,
+    /// All knowledge while a completed update has yet to last. `revisions` then has only that
+    /// update, as the working revision. Otherwise the operator of release 0.8.0 would take the
+    /// former image for approved, and return to it unasked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    probation: Option<Revisions>,
+}
+
+impl Stored {
+    fn new(owner: &str, all: &Revisions) -> Self {
+        let is_on_probation = all.rollout.is_some() && all.unfinished().is_none();
+        let reached = || Revisions {
+            working: all.reached().cloned(),
+            ..Revisions::default()
+        };
+        Self {
+            owner: owner.to_owned(),
+            revisions: if is_on_probation {
+                reached()
+            } else {
+                all.clone()
+            },
+            probation: is_on_probation.then(|| all.clone()),
+        }
+    }
 }
 
 impl Revisions {
@@ -34,7 +58,8 @@ impl Revisions {
         let text = config.and_then(|it| it.text(KEY));
         let stored = text.and_then(|it| serde_json::from_str::<Stored>(it).ok());
         let own = stored.filter(|it| it.owner == owner);
-        own.map(|it| it.revisions).unwrap_or_default()
+        own.map(|it| it.probation.unwrap_or(it.revisions))
+            .unwrap_or_default()
     }
 
     /// Returns the ConfigMap that a built StatefulSet needs for its own files, if any, and makes
@@ -54,7 +79,7 @@ impl Revisions {
         let running = self
             .known()
             .find(|it| it.built == built && it.pods(view).count() > 0);
-        let in_use = (present.map(Object::raw_pod_template)).or(running.map(|it| &it.template));
+        let in_use = (present.map(Object::raw_pod_template)).or_else(|| Some(&running?.template));
 
         let needs_own = match (in_use, &self.working) {
             _ if own_files(&template).is_some() => true,
@@ -115,10 +140,7 @@ impl Revisions {
             offered.install_files(config);
         }
 
-        let stored = Stored {
-            owner: owner.to_owned(),
-            revisions: self.clone(),
-        };
+        let stored = Stored::new(owner, self);
         config.set_data(KEY, to_json(&stored).to_string().into());
     }
 

@@ -143,10 +143,12 @@ impl Rollout {
         }
     }
 
-    /// Pods end for many reasons, so only their restarts count against a completed update.
+    /// Pods end for many reasons, so only their restarts, and a new one that cannot start, count
+    /// against a completed update.
     fn continue_probation(&mut self, facts: Facts<'_>) {
         let pods = || self.revision.pods(facts.view);
-        if pods().any(health::keeps_restarting) {
+        let cannot_start = |pod: &Pod| pod.containers == Containers::Failing && pod.restarts == 0;
+        if pods().any(|it| health::keeps_restarting(it) || cannot_start(it)) {
             self.completed = None;
         } else if let Some(calm) = pods().filter_map(|it| it.since_restart).min() {
             let restarted = facts.now.saturating_sub_unsigned(calm.as_secs());
@@ -193,9 +195,7 @@ impl Rollout {
         // An obstacle explains a pod that does not run, and the update goes on once it is gone.
         let counts = |pod: &&Pod| self.revision.obstacle.is_none() || !pod.is_dead();
         let mut pods = self.revision.pods(view).filter(counts);
-        let fails =
-            |pod: &&Pod| pod.containers == Containers::Failing || health::keeps_restarting(pod);
-        if let Some(pod) = pods.find(fails) {
+        if let Some(pod) = pods.find(|it| health::fails(it)) {
             let otherwise = "its containers keep restarting";
             return Some(explain(&pod.name, pod.diagnosis.as_ref(), otherwise));
         }

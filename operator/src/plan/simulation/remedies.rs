@@ -215,3 +215,29 @@ fn a_failed_edit_does_not_undo_the_one_before() {
     model.run(40);
     assert!(model.is_whole_with(1), "{model:#?}");
 }
+
+#[test]
+fn a_pod_that_cannot_start_after_the_end_of_an_update_gets_the_former_revision() {
+    for gone in [Fault::Secret, Fault::Image] {
+        let mut model = running(1);
+        model.edit(Template::CORRECT);
+        model.settle();
+        model.suffer(&Mishap::Lose(0, gone));
+        model.suffer(&Mishap::Delete(0));
+        model.run(REACTION as usize);
+        assert!(model.is_whole_with(0), "{gone:?}\n{model:#?}");
+    }
+}
+
+#[test]
+fn an_edit_that_waits_does_not_keep_the_pod_of_a_failed_one() {
+    let mut model = running(1);
+    model.edit(Template::failing(Fault::Late(2)));
+    while !model.is_whole_with(1) {
+        model.run(1);
+    }
+
+    model.edit(Template::failing(Fault::Secret));
+    model.run(30);
+    assert!(model.is_whole_with(0), "{model:#?}");
+}

@@ -118,7 +118,7 @@ impl Cluster {
             let Some(tag) = pod["metadata"]["annotations"]["manifest"].as_str() else {
                 continue;
             };
-            let numbers = Vec::from_iter(tag.split(' ').map(str::parse::<usize>).flatten());
+            let numbers = Vec::from_iter(tag.split(' ').flat_map(str::parse::<usize>));
             let (key, algorithm) = TOKENS[numbers[1]];
 
             let file = self.file(&pod, "config", "xmpp-0.toml");
@@ -157,7 +157,7 @@ impl Cluster {
             return String::from_utf8(content.expect("Base64")).expect("text");
         }
         let sources = volume["projected"]["sources"].as_array();
-        let sources = sources.map_or(std::slice::from_ref(volume), Vec::as_slice);
+        let sources = sources.map_or_else(|| std::slice::from_ref(volume), Vec::as_slice);
         let maps = sources
             .iter()
             .map(|it| get("configmaps", &it["configMap"]["name"]));
