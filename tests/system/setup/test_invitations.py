@@ -294,7 +294,8 @@ def test_a_restored_cluster_and_its_later_members_have_the_trusted_ca(site: Site
     site.do(1, "disable")
     site.do(2, "init", DOMAIN, "--for-restore")
     said = site.run(2, "restore", backup, "--identity", key).stdout
-    assert "xmpp invite" in said and "The domain CA is restored" in said and "Warning" not in said
+    assert "xmpp invite" in said and "The domain CA is restored" in said
+    assert said.count("Warning") == 1 and "xmpp cluster take-over" in said
     site.shown(2, 5221, made["ca_file"])
     site.do(3, "join", site.do(2, "invite")["invitation"])
     assert "juliet" in site.run(3, "user", "list").stdout
