@@ -132,8 +132,8 @@ pub(crate) fn content<'a>(given: Option<&'a Data>, key: &str) -> Result<&'a Vec<
     }
 }
 
-/// Refuses a key of tokens that is cut off or of the wrong kind. It would replace the good copy, and
-/// no member could start with either revision.
+/// Refuses a key of tokens that is cut off or of the wrong kind. It would replace the good copy,
+/// and no member could start with either revision.
 fn readable<'a>(file: &str, key: &str, content: &'a Vec<u8>) -> Result<&'a Vec<u8>, Problem> {
     let decoded = text::decode(content).unwrap_or_default();
     let fault = if file == token_file(true) {

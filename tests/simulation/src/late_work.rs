@@ -21,7 +21,7 @@ const TENANT: &str = "tenant.test";
 const GROUP: &str = "staff";
 const USERS: usize = 40;
 /// The milliseconds after which an administrator gives up a request that has left no trace.
-const PATIENCE: u64 = 10_000;
+const TRACE_TIMEOUT: u64 = 10_000;
 const TIMEOUT: u64 = 40_000;
 
 #[derive(Clone, Copy, Debug)]
@@ -81,7 +81,7 @@ pub(super) fn run(seed: u64, newest: Level) -> Result<String, String> {
     };
     if size == 5 && random.bool() {
         let before = records(&world, witness(&lost));
-        let end = world.now + PATIENCE;
+        let end = world.now + TRACE_TIMEOUT;
         while world.now < end && records(&world, witness(&lost)) == before {
             world.step(false);
         }
@@ -93,7 +93,7 @@ pub(super) fn run(seed: u64, newest: Level) -> Result<String, String> {
     }
 
     let witness = witness(&lost);
-    pass(&mut world, PATIENCE);
+    pass(&mut world, TRACE_TIMEOUT);
     world.until("the request has ended", TIMEOUT, |it| {
         it.hosts[witness].is_ready() && records(it, witness).is_empty()
     });

@@ -256,10 +256,14 @@ impl Rollout {
         let is_edited = facts.generation != failure.generation && view.desired > 1;
         let is_due = is_edited || facts.now >= self.next_retry(facts);
         let is_time = is_due && (facts.is_window_open || health::has_lost_quorum(facts));
-        // A pod may have started late, while a policy has refused its return.
-        let is_repaired =
-            left().all(|it| it.ready && !it.terminating && !health::has_just_restarted(it));
-        let is_harmless = health::can_spare_pod(view) || self.runs_on_all_voters(view);
+        // A pod may have started late, while a policy has refused its return. That of a new member
+        // cannot join, and so not become ready, as long as it counts as outdated.
+        let awaits_join = |pod: &Pod| pod.node.is_some() && !view.may_be_member(&pod.name);
+        let is_repaired = left().all(|it| {
+            (it.ready || awaits_join(it)) && !it.terminating && !health::has_just_restarted(it)
+        });
+        let is_harmless =
+            health::can_spare_pod(view) || self.runs_on_all_voters(view) || left().any(awaits_join);
         is_time && is_repaired && is_harmless
     }
 

@@ -241,3 +241,21 @@ fn an_edit_that_waits_does_not_keep_the_pod_of_a_failed_one() {
     model.run(30);
     assert!(model.is_whole_with(0), "{model:#?}");
 }
+
+#[test]
+fn a_new_member_that_starts_late_joins_although_its_return_is_refused() {
+    let mut model = Model::new(3);
+    model.templates[0] = Template::sized(4);
+    model.run(20);
+    for mishap in [
+        Mishap::Edit(Template::failing(Fault::Image)),
+        Mishap::Edit(Template::failing(Fault::Image)),
+        Mishap::Wait(0),
+        Mishap::Crash(0),
+        Mishap::OperatorAway(1),
+        Mishap::Arrive(0),
+    ] {
+        model.suffer(&mishap);
+    }
+    model.settle();
+}
