@@ -28,10 +28,17 @@ impl Model {
     /// Checks the template with which a pod is about to be created.
     pub(super) fn check_spread(&self, ordinal: usize) {
         let votes = |at: usize| self.group.values().any(|it| *it == (at, true));
+        let is_completed = self
+            .revisions
+            .rollout
+            .iter()
+            .any(|it| it.completed.is_some());
         let mut others = self.slots.iter().enumerate();
         let has_failed = others.any(|(at, it)| {
             let fails = it.exists && it.obstacle(&self.templates).is_some();
-            fails && it.was_seen && it.template == self.present && votes(at)
+            // Once all voters have run an update, new pods get it until one reports an error.
+            let is_known = it.was_seen && (!is_completed || it.age > 2);
+            fails && is_known && it.template == self.present && votes(at)
         });
 
         // The operator learns that an image is gone, or has returned, only by trying it.
