@@ -50,6 +50,8 @@ pub struct View {
     pub volumes: Vec<Volume>,
     /// Why the StatefulSet's controller cannot create a missing pod, according to its events.
     pub creation_diagnosis: Option<Diagnosis>,
+    /// The update replaces pods although a member has none, because they may keep it out.
+    pub makes_room: bool,
     /// The progress of `spec.restoreFrom`.
     pub restoring: Option<Restoring>,
     /// The next step of going back to a backup, with an explanation.

@@ -10,7 +10,9 @@
 //!    while none of its pods is in doubt.
 //! 3. A pod that cannot start gets the other revision. Once both have failed, it stays on the
 //!    update between attempts, as it would without the operator.
-//! 4. The update becomes the working revision when all voters have run it for a while.
+//! 4. If neither revision gets a member's pod created, the update replaces the others to make room.
+//!    That member gives up its vote meanwhile. With fewer than three other voters, nothing happens.
+//! 5. The update becomes the working revision when all voters have run it for a while.
 //!
 //! | Module | Does |
 //! |---|---|
@@ -179,10 +181,15 @@ impl Revisions {
             view.restarts_wait = not_installed;
             view.restart_only(|pod| stranded.contains(&pod.ordinal));
         } else {
+            view.makes_room = rollout.is_kept_out && health::can_make_room(view);
             view.restarts_wait = match (&rollout.phase, ending) {
                 (Phase::Trial(pod), _) => Some(report::doubt(pod, view.named(pod))),
-                (Phase::Awaited(pod), _) => Some(format!("{pod} does not exist yet")),
-                (Phase::Offered, Some(pod)) => Some(format!("{} is terminating", pod.name)),
+                (Phase::Awaited(pod), _) if !view.makes_room => {
+                    Some(format!("{pod} does not exist yet"))
+                }
+                (Phase::Offered | Phase::Awaited(_), Some(pod)) => {
+                    Some(format!("{} is terminating", pod.name))
+                }
                 _ => not_installed,
             };
             // The StatefulSet has the working template, but its pods are still to be updated.

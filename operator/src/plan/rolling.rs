@@ -2,7 +2,7 @@
 
 use super::group::{all_vote, drain, transfer_from};
 use super::{Next, Step, Waiting, repair, wait};
-use crate::members::view::{Group, Pod, View};
+use crate::members::view::{Group, Member, Pod, View};
 use crate::model::names::Names;
 
 /// Restarts outdated pods, one at a time.
@@ -50,6 +50,12 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
             Waiting::Pods,
             format!("{} is terminating", other.name),
         ));
+    }
+
+    if view.makes_room
+        && let Some(next) = release_absent_voters(view, group)
+    {
+        return Some(next);
     }
 
     // A group has two voters only on its way to one or to three, and that change comes first.
@@ -140,6 +146,27 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
             pod.name
         ),
     ))
+}
+
+/// Takes the votes of members without a pod, so that a restart leaves only one voter down. They
+/// keep their volumes, and join again once they run.
+fn release_absent_voters(view: &View, group: &Group) -> Option<Next> {
+    let (present, absent): (Vec<&Member>, Vec<&Member>) = group
+        .voters()
+        .partition(|it| view.named(&it.name).is_some());
+    let name = &absent.first()?.name;
+
+    let is_whole = |voter: &&Member| {
+        let has_store = view.named(&voter.name).is_some_and(Pod::has_complete_store);
+        voter.is_healthy() && (has_store || !view.has_embedded_store())
+    };
+    present.iter().all(is_whole).then(|| {
+        let ids = present.iter().map(|it| it.id).collect();
+        let why = format!(
+            "{name} cannot be created, and gives up its vote so that the update can make room for it"
+        );
+        (Step::ChangeVoters { ids }, why)
+    })
 }
 
 /// A member's round trip to a majority as the leader knows it, in steps that jitter does not reach.

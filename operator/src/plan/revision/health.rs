@@ -136,12 +136,20 @@ pub(super) fn can_spare_pod(view: &View) -> bool {
     }
 }
 
+/// Whether the voters that have a pod could do without the others, and still spare one of theirs.
+pub(super) fn can_make_room(view: &View) -> bool {
+    view.group().is_some_and(|group| {
+        let present = group.voters().filter(|it| view.named(&it.name).is_some());
+        present.count() >= group.voters().count().min(3)
+    })
+}
+
 fn is_down(pod: &Pod) -> bool {
     pod.unready_for >= OUTAGE_TIMEOUT
 }
 
 /// Whether the pod of this name belongs to a voter, or nobody can tell.
-fn may_vote(view: &View, name: &str) -> bool {
+pub(super) fn may_vote(view: &View, name: &str) -> bool {
     match view.group() {
         Some(group) => group.member(name).is_some_and(|it| it.votes),
         None => view.may_be_member(name),

@@ -95,6 +95,15 @@ fn describe(
                 format!("Correct or revert the edit; {}", next_retry(rollout, facts)),
             )
         }
+        _ if rollout.is_kept_out => (
+            format!("a member's pod cannot be created with either revision: {error}"),
+            match health::can_make_room(view) {
+                true => "The update replaces the other pods to make room".to_owned(),
+                false => "Too few voters run to replace one of them, so remove the cause, as by \
+                          raising the quota"
+                    .to_owned(),
+            },
+        ),
         (_, Some(Obstacle::Missing(what)), _) if still_fails => (
             no_return(what),
             "Correct the edit, or provide what the former pods need".to_owned(),

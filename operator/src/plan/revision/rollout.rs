@@ -3,7 +3,7 @@
 //! | [`Phase`] | Lasts | The operator restarts |
 //! |---|---|---|
 //! | `Offered` | until a pod of the update exists, and again once that works | one pod |
-//! | `Awaited` | while a member's pod is missing | none |
+//! | `Awaited` | while a member's pod is missing | none, unless [it is kept out](Rollout::is_kept_out) |
 //! | `Trial` | while a pod of the update is in doubt | none |
 //! | `TakenBack` | from a failure until the retry | the pods of the update |
 //!
@@ -45,6 +45,10 @@ pub struct Rollout {
     /// Since when all voters have run the update without a restart.
     #[serde(default)]
     pub completed: Option<i64>,
+    /// The awaited pod is refused, and the working revision is no remedy. The outdated pods may
+    /// hold its share of a quota. Each reconciliation finds this out anew.
+    #[serde(default)]
+    pub is_kept_out: bool,
 }
 
 /// See the [module](self).
@@ -96,6 +100,7 @@ impl Rollout {
             failure: None,
             setback: None,
             completed: None,
+            is_kept_out: false,
         }
     }
 
@@ -111,6 +116,7 @@ impl Rollout {
 
     pub(super) fn advance(&mut self, working: &Revision, facts: Facts<'_>) {
         let (view, now) = (facts.view, facts.now);
+        self.is_kept_out = false;
         if self.completed.is_some() {
             self.continue_probation(facts);
         }
@@ -138,6 +144,8 @@ impl Rollout {
 
         if let Some(message) = self.find_failure(facts) {
             self.fail(message, working, facts);
+            self.is_kept_out =
+                matches!(self.phase, Phase::Awaited(_)) && view.creation_diagnosis.is_some();
         } else if self.phase == Phase::Offered && self.runs_on_all_voters(view) {
             (self.completed, self.failure, self.setback) = (Some(now), None, None);
         }
@@ -274,7 +282,13 @@ impl Rollout {
 
     /// The earliest return to a working revision that has failed.
     pub(super) fn next_return(&self, facts: Facts<'_>) -> Option<i64> {
-        Some(after(self.setback.as_ref()?.at, self.pause(facts)))
+        let at = self.setback.as_ref()?.at;
+        // The update gets a whole pause to make room, and another one after each pod.
+        let since = match self.phase {
+            Phase::Awaited(_) => self.since.max(at),
+            _ => at,
+        };
+        Some(after(since, self.pause(facts)))
     }
 
     fn pause(&self, facts: Facts<'_>) -> Duration {
@@ -297,11 +311,13 @@ impl Rollout {
     }
 }
 
+/// A voter comes first, so that one which has just been stopped gets its own time to return.
 fn missing_member(facts: Facts<'_>) -> Option<String> {
     let view = facts.view;
     let ordinals = (0..view.replicas).filter(|it| view.pod(*it).is_none());
-    let mut missing = ordinals.map(|it| facts.names.pod(it));
-    missing.find(|it| view.may_be_member(it))
+    let missing = ordinals.map(|it| facts.names.pod(it));
+    let members = missing.filter(|it| view.may_be_member(it));
+    members.min_by_key(|it| !health::may_vote(view, it))
 }
 
 const fn after(since: i64, time: Duration) -> i64 {

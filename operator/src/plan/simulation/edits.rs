@@ -5,6 +5,10 @@
 //! | A template that fails on one voter reaches no second one, if another can start. | [`Model::check_spread`] |
 //! | No pod is deleted whose replacement would be refused. | [`Model::execute`] |
 //! | From every state, a correct manifest leads to a ready cluster. | [`Model::settle`] |
+//!
+//! The last rule has one exception: a voter's pod does not fit the quota, and fewer than three
+//! other voters run. The operator then stops none of them, and says so. The random histories have
+//! no template so large that two pods fill the quota.
 
 use super::*;
 use crate::plan::revision::{Facts, Obstacle, Revision, oldest_running};
@@ -342,6 +346,75 @@ fn an_update_that_has_fitted_only_while_a_pod_was_missing_is_refused_again() {
     model.run(20);
     assert_eq!((model.stopped_by_us, model.present), (0, 0));
     assert!(model.slots.iter().all(|it| !it.hidden), "{model:#?}");
+}
+
+#[test]
+fn a_correction_makes_room_for_a_voter_that_the_quota_keeps_out() {
+    for missing in 0..5 {
+        for is_pruned in [false, true] {
+            // The pods use 4, 4, 3 and 3 of 14.
+            let mut model = running(5);
+            model.is_window_open = false;
+            model.templates[0] = Template::sized(2);
+            model.templates.push(Template::sized(3));
+            for at in [1, 2] {
+                model.slots[(missing + at) % 5].template = 1;
+            }
+            model.delete(missing);
+            model.edit(Template::CORRECT);
+            if is_pruned {
+                model.suffer(&Mishap::Lose(2, Fault::Secret));
+            }
+
+            model.run(80);
+            assert!(model.is_whole_with(2), "{missing}\n{model:#?}");
+            assert_eq!((model.voters().len(), model.stopped_by_us), (5, 4));
+        }
+    }
+}
+
+#[test]
+fn a_correction_makes_room_for_the_fourth_voter_of_a_growing_cluster() {
+    // The pods use 5, 5 and 3 of 14, so that stopping one would cost the quorum.
+    let mut model = running(3);
+    model.desired = 5;
+    while model.voters().len() < 4 {
+        model.run(1);
+    }
+    model.templates[0] = Template::sized(4);
+    model.templates.push(Template::sized(2));
+    model.slots[2].template = 1;
+    model.delete(3);
+    model.delete(4);
+
+    model.edit(Template::CORRECT);
+    model.settle();
+}
+
+#[test]
+fn neither_of_two_voters_is_stopped_to_make_room_for_the_third() {
+    let mut model = running(3);
+    model.templates[0] = Template::sized(6);
+    model.delete(2);
+    model.edit(Template::CORRECT);
+    model.run(240);
+    assert_eq!((model.voters().len(), model.stopped_by_us), (3, 0));
+
+    let facts = Facts {
+        names: &names(),
+        view: &model.view(),
+        present: None,
+        missing: &BTreeMap::new(),
+        level: None,
+        generation: model.generation,
+        is_window_open: true,
+        now: model.now,
+    };
+    let problem = model.revisions.problem(facts).expect("it is reported");
+    assert!(problem.message.contains("Too few voters"), "{problem:?}");
+
+    model.templates[0] = Template::sized(4);
+    model.settle();
 }
 
 #[test]
