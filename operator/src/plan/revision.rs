@@ -75,6 +75,9 @@ pub struct Revisions {
     pub level: Option<i32>,
     /// The update to another revision.
     pub rollout: Option<Rollout>,
+    /// The labels of abandoned updates that still have pods, by [`Revision::built`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub abandoned: BTreeMap<String, String>,
 }
 
 /// What a reconciliation knows besides the stored [`Revisions`].
@@ -212,6 +215,7 @@ impl Revisions {
 
         let same = self.known().find(|it| it.built == desired.built);
         desired.label = same.and_then(|it| it.label.clone());
+        self.track_abandoned(&mut desired, facts.view);
         let is_update = |it: &&mut Revision| it.built != desired.built;
         let Some(working) = self.working.as_mut().filter(is_update) else {
             (self.working, self.rollout) = (Some(desired), None);
@@ -227,7 +231,12 @@ impl Revisions {
                 rollout.revision = desired;
                 rollout.advance(working, facts);
             }
-            other => *other = Some(Rollout::new(desired, facts.now)),
+            other => {
+                let rollout = other.insert(Rollout::new(desired, facts.now));
+                if rollout.revision.pods(facts.view).next().is_some() {
+                    rollout.advance(working, facts);
+                }
+            }
         }
         self
     }
@@ -245,6 +254,26 @@ impl Revisions {
                 revision.label.clone_from(&facts.view.revision);
             }
         }
+    }
+
+    /// An edit may return to an abandoned update, whose pods must then be judged before it is
+    /// offered. Kubernetes would tell their label only afterwards.
+    fn track_abandoned(&mut self, desired: &mut Revision, view: &View) {
+        if let Some(Rollout { revision, .. }) = &self.rollout
+            && let Some(label) = &revision.label
+        {
+            self.abandoned.insert(revision.built.clone(), label.clone());
+        }
+        if let Some(label) = self.abandoned.remove(&desired.built) {
+            desired.label = Some(label);
+        }
+
+        let has_pod = |label: &String| {
+            view.pods
+                .iter()
+                .any(|it| it.revision.as_ref() == Some(label))
+        };
+        self.abandoned.retain(|_, label| has_pod(label));
     }
 
     /// Makes the update the working revision if it has lasted, or if it changes no pod.

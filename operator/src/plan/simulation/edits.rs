@@ -289,6 +289,24 @@ fn a_failed_update_is_taken_back_although_another_pod_ends_meanwhile() {
 }
 
 #[test]
+fn an_edit_that_returns_to_a_failed_update_does_not_offer_it() {
+    for fault in [Fault::Image, Fault::Hang] {
+        let mut model = running(3);
+        for mishap in [
+            Mishap::Edit(Template::failing(fault)),
+            Mishap::Delete(2),
+            Mishap::Edit(Template::sized(2)),
+            Mishap::Edit(Template::CORRECT),
+            Mishap::Revert(2),
+            Mishap::Delete(1),
+        ] {
+            model.suffer(&mishap);
+        }
+        assert_eq!(model.slots[1].template, 0, "{fault:?}\n{model:#?}");
+    }
+}
+
+#[test]
 fn retries_slow_down_and_succeed_once_the_image_is_there() {
     let mut model = running(3);
     model.edit(Template::failing(Fault::Image));
