@@ -131,6 +131,9 @@ impl Rollout {
             }
             return self.enter(Phase::Offered, now);
         }
+        if self.awaits_repair(facts) {
+            return;
+        }
         if self.phase == Phase::TakenBack && !self.may_retry(working, facts) {
             return;
         }
@@ -196,6 +199,17 @@ impl Rollout {
         }
         self.find_refusal(working, facts)
             .filter(|_| view.creation_diagnosis.is_some())
+    }
+
+    /// A refusal of the working revision shows only while the StatefulSet has that. So the update
+    /// stays offered for long enough to reach a stranded pod of an earlier edit.
+    fn awaits_repair(&self, facts: Facts<'_>) -> bool {
+        let is_recent = |it: &Setback| facts.now < after(it.at, CREATION_TIMEOUT);
+        let mut others = facts.view.pods.iter().filter(|it| !self.revision.is_of(it));
+        self.phase == Phase::Offered
+            && self.setback.as_ref().is_some_and(is_recent)
+            && facts.view.creation_diagnosis.is_some()
+            && others.any(|it| health::is_stranded(facts.view, it))
     }
 
     fn find_failure(&self, facts: Facts<'_>) -> Option<String> {

@@ -436,6 +436,19 @@ fn neither_of_two_voters_is_stopped_to_make_room_for_the_third() {
 }
 
 #[test]
+fn a_stranded_voter_gets_the_correction_if_new_pods_keep_the_working_revision_out() {
+    let mut model = running(1);
+    model.templates[0] = Template::sized(4);
+    model.edit(Template::failing(Fault::Hang));
+    model.run(8);
+    for mishap in [Mishap::Edit(Template::sized(4)), Mishap::Want(5)] {
+        model.suffer(&mishap);
+    }
+    model.edit(Template::CORRECT);
+    model.settle();
+}
+
+#[test]
 fn an_update_is_retried_on_the_member_that_cannot_return() {
     let mut model = running(3);
     model.templates[0] = Template::failing(Fault::Crash);
