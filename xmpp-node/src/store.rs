@@ -9,7 +9,7 @@
 //! - [`lookups`] answers the lookups of this node's sessions, by [`reading`], and keeps their
 //!   [`pages`]. [`backlogs`] confirms offline messages. [`remote`] asks and answers other members.
 //! - On the leader, [`returning`], [`retracting`] and [`expiring`] read the rows that `apply` needs
-//!   and no session waits for.
+//!   and no session waits for, and [`indexing`] notes what messages refer to.
 //! - [`trimming`] lets the leader drop what the members' stores have synced. [`space`] reports the
 //!   free space for shares.
 //! - [`embedded`] is the directory of SQLite, and [`external`] a database of PostgreSQL, which
@@ -36,6 +36,7 @@ mod feeding;
 mod filling;
 mod full;
 pub(crate) mod gap;
+mod indexing;
 mod kept;
 mod lookups;
 mod moving;
@@ -205,7 +206,7 @@ impl Store {
                 returning::run(&self),
                 retracting::run(&self),
             ),
-            trimming::run(&self),
+            join(indexing::run(&self), trimming::run(&self)),
             space::run(&self),
         )
         .await;

@@ -81,7 +81,7 @@ pub use self::domains::*;
 pub use self::erasure::{
     ErasureStatus, ErasureTarget, MAX_ERASURE_TARGETS, MAX_GRACE_SECONDS, PendingErasure,
 };
-pub use self::erasure_size::{ErasureScope, ErasureSize};
+pub use self::erasure_size::{ErasedAuthor, ErasedMessage, ErasureScope, ErasureSize};
 pub use self::error::{AdminError, ErrorCode};
 pub use self::events::*;
 pub use self::federation::*;

@@ -149,16 +149,18 @@ impl Arguments {
         let saved = self.saved()?;
         let name = self
             .value(&self.name, "name", &saved.name)?
-            .context("--name is missing")?;
+            .context("the bridge's name is not set (--name)")?;
         let domain = self
             .value(&self.domain, "domain", &saved.domain)?
-            .context("--domain is missing")?;
-        let secret = self.secret(&saved).context("--secret-file is missing")?;
+            .context("the domain is not set (--domain)")?;
+        let secret = self
+            .secret(&saved)
+            .context("the secret is not set (--secret-file)")?;
         let security = match (&self.ca, self.bound("ca.crt")) {
             _ if self.plain_loopback => Security::LoopbackOnly,
             (Some(ca), _) => Security::Tls { ca: ca.clone() },
             (None, Some(ca)) => Security::BoundTls { ca },
-            (None, None) => bail!("--ca is missing"),
+            (None, None) => bail!("the CA certificate is not set (--ca)"),
         };
         let mut config = Config::new(name, domain, secret, security);
         config.dns = self.dns;

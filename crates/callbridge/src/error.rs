@@ -31,7 +31,7 @@ pub enum Failure {
     #[error("secret file: {0}")]
     SecretFile(Arc<io::Error>),
     /// TLS failed, most likely because of the certificate.
-    #[error("TLS: {0}")]
+    #[error("TLS: {}", tls_cause(.0))]
     Tls(Arc<io::Error>),
     /// The server refused name and secret.
     #[error("the server rejected the bridge's name or secret")]
@@ -206,6 +206,21 @@ impl Failure {
 #[derive(Debug, thiserror::Error)]
 #[error("after earlier failures, the server delays logins from this address for {0} s more")]
 struct Delay(u64);
+
+/// For a wrong name, rustls would show the names of the certificate as Rust values.
+fn tls_cause(error: &io::Error) -> String {
+    use rustls::CertificateError::NotValidForNameContext;
+
+    match error.get_ref().and_then(|it| it.downcast_ref()) {
+        Some(rustls::Error::InvalidCertificate(NotValidForNameContext { expected, .. })) => {
+            format!(
+                "invalid peer certificate: certificate not valid for name {:?}",
+                expected.to_str()
+            )
+        }
+        _ => error.to_string(),
+    }
+}
 
 fn is_about_certificate(error: &io::Error) -> bool {
     let cause = error.get_ref().and_then(|it| it.downcast_ref());

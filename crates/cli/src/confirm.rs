@@ -1,9 +1,11 @@
-//! The confirmation of commands that erase users' data: they say how much, and ask. Others keep the
+//! The confirmation of commands that erase users' data: they say how much, ask, and repeat the
+//! amount after their success. Others keep the
 //! settings that they do not name.
 //!
 //! A command asks if standard input and standard error are terminals. Otherwise it runs in a
 //! script, where [`InScripts`] decides.
 
+use std::cell::Cell;
 use std::io::IsTerminal as _;
 
 use bytesize::ByteSize;
@@ -41,31 +43,37 @@ impl Erasure<'_> {
     /// Succeeds if the command may go on. One that proceeds in scripts asks only if there is
     /// something to erase.
     pub(crate) async fn confirm(self, client: &AdminClient, yes: bool) -> Result<(), Failure> {
-        self.confirm_part(client, yes, |size| size).await
+        let size = self.ask(client, yes, |size| size).await?;
+        size.into_iter().for_each(note_erased);
+        Ok(())
     }
 
-    /// Like [`Self::confirm`], for a command that erases only a `part` of what its targets have.
-    pub(crate) async fn confirm_part(
+    /// Like [`Self::confirm`], for a command that erases only a `part` of what its targets have, or
+    /// does so later. Returns the amount, if it is known.
+    pub(crate) async fn ask(
         self,
         client: &AdminClient,
         yes: bool,
         part: fn(ErasureSize) -> ErasureSize,
-    ) -> Result<(), Failure> {
+    ) -> Result<Option<ErasureSize>, Failure> {
         if !self.targets.is_empty() || !self.rooms.is_empty() {
             warn_of_held_deletions(client).await;
         }
 
+        let size = self.measure(client).await.map(part);
         let proceeds = self.in_scripts == InScripts::Proceeds;
         if yes || (proceeds && !is_interactive()) {
-            return Ok(());
+            // The command itself reports what is wrong.
+            return Ok(size.ok());
         }
-        let size = part(self.measure(client).await?);
-        let amount = match size.described(|it| ByteSize(it).to_string()) {
+        let size = size?;
+        let amount = match described(&size) {
             Some(amounts) => format!("This permanently erases {amounts}"),
-            None if proceeds => return Ok(()),
+            None if proceeds => return Ok(None),
             None => "No stored data is erased".to_owned(),
         };
-        prompt::confirmed(&format!("{}. {amount}", self.warning), self.word, "--yes")
+        prompt::confirmed(&format!("{}. {amount}", self.warning), self.word, "--yes")?;
+        Ok(Some(size))
     }
 
     /// Long lists take several requests, and data that is in the scope of two of them is counted
@@ -76,14 +84,14 @@ impl Erasure<'_> {
             .chunks(MAX_TARGETS_PER_REQUEST)
             .map(|it| ErasureScope {
                 targets: it.to_vec(),
-                rooms: Vec::new(),
+                ..ErasureScope::default()
             });
         let rooms = self
             .rooms
             .chunks(MAX_TARGETS_PER_REQUEST)
             .map(|it| ErasureScope {
-                targets: Vec::new(),
                 rooms: it.to_vec(),
+                ..ErasureScope::default()
             });
         let mut sum = ErasureSize::default();
         for scope in targets.chain(rooms) {
@@ -98,6 +106,28 @@ impl Erasure<'_> {
         }
         Ok(sum)
     }
+}
+
+/// The amounts as a list for people; `None` if there are none.
+pub(crate) fn described(size: &ErasureSize) -> Option<String> {
+    size.described(|it| ByteSize(it).to_string())
+}
+
+/// Notes what the command is about to erase.
+pub(crate) fn note_erased(size: ErasureSize) {
+    ERASED.set(Some(size));
+}
+
+/// Repeats that amount. Call it once the command has succeeded.
+pub(crate) fn report_erased() {
+    if let Some(amounts) = ERASED.take().as_ref().and_then(described) {
+        say(format_args!("Erased: {amounts}\n"));
+    }
+}
+
+thread_local! {
+    /// A command runs on the thread that later prints its result.
+    static ERASED: Cell<Option<ErasureSize>> = const { Cell::new(None) };
 }
 
 /// Says that an erasure leaves files in the bucket, if it does. The command itself reports a node

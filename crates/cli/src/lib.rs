@@ -83,6 +83,9 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             "cannot start the async runtime: {error}"
         ))),
     };
+    if outcome.is_ok() && matches!(output, Output::Text | Output::Wide) {
+        confirm::report_erased();
+    }
     finish(outcome, output)
 }
 

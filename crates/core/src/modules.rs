@@ -31,6 +31,7 @@ modules! {
     retraction::Retractions(Command),
     archive::Archive(Command),
     retention::Retention(Command),
+    references::References(Command),
     carbons::Carbons,
     invitations::Invitations(Command),
     remote_presence::RemotePresence(Command),

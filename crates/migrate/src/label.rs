@@ -3,6 +3,7 @@
 //! Scripts read the JSON keys, so never reword a key. The texts for people may change.
 
 use serde::{Serialize, Serializer};
+use xmpp_node_api::admin::transfer::RecordData;
 
 /// What a line of a report counts. It is serialized as its key, and sorted by it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -304,6 +305,30 @@ impl From<Remark<'_>> for Label {
                 Self::from(format!("the unknown attribute `{name}` of users").as_str())
             }
         }
+    }
+}
+
+impl RecordKind {
+    /// The kind and the number of the entries in a record.
+    #[must_use]
+    pub fn of(data: &RecordData) -> (Self, u64) {
+        let (kind, count) = match data {
+            RecordData::User(_) => (Self::Users, 1),
+            RecordData::Room(_) => (Self::Rooms, 1),
+            RecordData::Contacts(it) => (Self::Contacts, it.len()),
+            RecordData::Blocked(it) => (Self::Blocked, it.len()),
+            RecordData::Private(_) => (Self::PrivateXml, 1),
+            RecordData::Vcard(_) => (Self::Vcards, 1),
+            RecordData::Node(it) if it.roles.is_some() => (Self::PubsubNodes, 1),
+            RecordData::Node(it) if it.items.iter().any(|it| it.publisher.is_some()) => {
+                (Self::PubsubItems, it.items.len())
+            }
+            RecordData::Node(it) => (Self::PepItems, it.items.len()),
+            RecordData::Waiting(it) => (Self::OfflineMessages, it.len()),
+            RecordData::ArchivePreferences(_) => (Self::ArchivePreferences, 1),
+            RecordData::Archive(it) => (Self::ArchivedMessages, it.len()),
+        };
+        (kind, count as u64)
     }
 }
 

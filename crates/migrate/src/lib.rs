@@ -1,5 +1,5 @@
 //! Reads what Prosody and ejabberd store or export, as records for an import, and writes records as
-//! XEP-0227.
+//! XEP-0227, also in the export of one [`person`].
 //!
 //! `detect` chooses a reader. Each reader turns its format into `piece`s, in whatever order it has
 //! them. They are sorted in a temporary file, and `assemble` makes the records of each user and
@@ -20,6 +20,7 @@ mod label;
 mod lua;
 mod notes;
 mod peers;
+pub mod person;
 mod pie;
 mod piece;
 mod prosody;

@@ -314,6 +314,7 @@ const fn content_key(content: Content) -> i64 {
         Content::Items => 1,
         Content::Files => 2,
         Content::Events => 3,
+        Content::References => 4,
     };
     code << NUMBER_BITS
 }
@@ -333,6 +334,7 @@ fn collection_of(key: i64) -> Result<Collection, Error> {
         Content::Items,
         Content::Files,
         Content::Events,
+        Content::References,
     ]
     .into_iter()
     .find(|it| content_key(*it) == key - number)

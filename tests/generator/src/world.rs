@@ -12,6 +12,7 @@ use xmpp_core::modules::store::{self, Failure, Model};
 use xmpp_core::modules::{offline, retraction};
 use xmpp_core::router::{
     self, ApplyEvent, BatchBuilder, ChunkHeader, Command, Level, Observer, Router, SessionId, Step,
+    testing,
 };
 
 use crate::GRAMMAR;
@@ -243,6 +244,14 @@ impl World {
             assert!(self.propose(search.finish()));
             let records = store::journal(&self.router).after(self.store.cursor);
             records.for_each(|it| self.store.write(it));
+        }
+        loop {
+            let records = store::journal(&self.router).after(self.store.cursor);
+            records.for_each(|it| self.store.write(it));
+            match testing::next_index_step(&self.router, &self.store) {
+                Some(step) => assert!(self.propose(step)),
+                None => break,
+            }
         }
         if store::journal(&self.router).trimmed() < self.store.cursor {
             self.propose(store::Command::Trim(self.store.cursor));

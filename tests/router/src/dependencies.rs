@@ -78,14 +78,21 @@ const ALLOWED: &[(&str, &str)] = &[
     ("applications", "accounts events muc pep shared_roster"),
     ("groups", "accounts blocking muc pep reach shared_roster"),
     ("upload", "archive clock disco erasure shares store"),
-    ("retraction", "archive incarnation muc offline store upload"),
+    (
+        "references",
+        "archive clock erasure incarnation muc pep private_xml store upload",
+    ),
+    (
+        "retraction",
+        "archive incarnation muc offline references store upload",
+    ),
     (
         "retention",
-        "archive clock erasure incarnation muc offline retraction store upload",
+        "archive clock erasure incarnation muc offline references retraction store upload",
     ),
     (
         "abuse",
-        "accounts archive carbons incarnation muc offline push retraction store upload",
+        "accounts archive carbons incarnation muc offline push references retraction store upload",
     ),
     (
         "self_service",
@@ -132,7 +139,7 @@ const KERNEL: &[(&str, &str)] = &[
     ),
     ("router/merged", "accounts jitsi muc store upload"),
     ("router/quota", "sizing"),
-    ("router/recovery", "erasure store"),
+    ("router/recovery", "erasure references store"),
     ("router/routes", "federation"),
     ("router/routes/bounces", "offline"),
     ("router/routes/receiving", "federation push"),

@@ -100,6 +100,8 @@ fn used() -> Fixture {
     fixture.harness.propose(1, &schedule.into());
     // The events of a removal or a rename must name the user, so this application asks for none.
     events::subscribe(&mut fixture.harness, "events", "message.*", &[]);
+    let step = testing::next_index_step(&fixture.harness.router, &Default::default());
+    fixture.harness.propose(1, &step.expect("a step").into());
     let trim = xmpp_core::modules::store::Command::Trim(u64::MAX);
     fixture.harness.propose(1, &trim.into());
     reach::use_reach(&mut fixture.harness);

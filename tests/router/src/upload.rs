@@ -141,9 +141,12 @@ impl Files {
         file
     }
 
+    /// The number of the rows that hold files.
     fn rows(&mut self) -> usize {
         self.fixture.harness.serve_store(&mut self.model);
-        self.model.rows.len()
+        let all = self.model.rows.keys();
+        all.filter(|(of, ..)| of.content == xmpp_core::modules::store::Content::Files)
+            .count()
     }
 
     fn head(&mut self, file: FileId) -> Option<upload::Head> {

@@ -118,7 +118,11 @@ impl Harness {
                 continue;
             }
             let Some((number, lookup)) = journal.lookups().min_by_key(|(number, _)| *number) else {
-                break;
+                let Some(step) = testing::next_index_step(&self.router, model) else {
+                    break;
+                };
+                self.propose(1, &step.into());
+                continue;
             };
             let (session, answer) = (lookup.session, model.query(&lookup.query));
             let end = self.router.session(session).map_or(0, |it| it.queue.end());

@@ -5,7 +5,7 @@ use std::fs;
 use std::sync::Arc;
 
 use xmpp_base::security::identity::STORE;
-use xmpp_core::modules::store::{Change, Record, journal};
+use xmpp_core::modules::store::{Change, Content, Record, journal};
 use xmpp_node::admin::Control as _;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::status::{StoreCheck, StorePass, StoreState, StoreStatus};
@@ -31,8 +31,8 @@ fn cluster(seed: u64, members: usize) -> (World, Vec<Record>) {
     });
 
     send(&mut world, &format!("ann@{DOMAIN}/1"), "");
+    assert_eq!(messages(&world.hosts[0]), MESSAGES);
     let rows = rows(&world.hosts[0]);
-    assert_eq!(rows.len(), MESSAGES);
     (world, rows)
 }
 
@@ -107,6 +107,12 @@ fn rows(host: &Host) -> Vec<Record> {
     let mut records = database.read(0, u64::MAX).expect("intact").records;
     records.retain(|it| matches!(it.change, Change::Put(..)));
     records
+}
+
+fn messages(host: &Host) -> usize {
+    let is_message =
+        |it: &&Record| matches!(it.change, Change::Put(of, _) if of.content != Content::References);
+    rows(host).iter().filter(is_message).count()
 }
 
 /// Changes the page of the table that has this message.
@@ -222,7 +228,7 @@ fn a_single_node_repairs_its_indexes_and_gives_up_rows_only_on_request() {
 
     request(&world.hosts[0], Request::AcceptStoreGap {});
     settle(&mut world);
-    assert_eq!(rows(&world.hosts[0]).len(), MESSAGES - 2);
+    assert_eq!(messages(&world.hosts[0]), MESSAGES - 2);
     assert_eq!(check(&mut world, 0).damaged, 0);
 }
 
@@ -239,7 +245,7 @@ fn a_row_that_has_changed_on_all_members_can_be_given_up() {
 
     request(&world.hosts[0], Request::AcceptStoreGap {});
     settle(&mut world);
-    assert!(world.hosts.iter().all(|it| rows(it).len() == MESSAGES - 1));
+    assert!(world.hosts.iter().all(|it| messages(it) == MESSAGES - 1));
 }
 
 #[test]
@@ -306,7 +312,7 @@ fn a_raised_cursor_loses_no_new_message() {
     world.start(0);
     world.until("it is ready", WITHIN, |it| it.hosts[0].is_ready());
     send(&mut world, &format!("ann@{DOMAIN}/1"), "");
-    assert_eq!(rows(&world.hosts[0]).len(), 2 * MESSAGES);
+    assert_eq!(messages(&world.hosts[0]), 2 * MESSAGES);
 }
 
 #[test]

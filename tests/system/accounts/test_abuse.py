@@ -208,8 +208,12 @@ async def test_terminal_and_pages_ask_first_and_the_log_tells_who_has_acted(harn
             ("/abuse/file", {"url": url, "confirmed": "on"}, 404),
             ("/abuse/rooms", {"creator": creator, "confirmed": "on"}, 404),
             ("/user/offline", {"name": bob}, 404),
-            ("/user/lock-out", {"name": creator, "password": "s3cr3t", "again": "s3cr3t"}, 303),
+            ("/user/lock-out", {"name": creator, "password": "s3cr3t", "again": "s3cr3t"}, 400),
         ]:
+            if path in {"/abuse/message", "/abuse/rooms"}:
+                status, text = page(boss, path, **form)
+                assert status == 409 and "This permanently erases" in text, path
+                form["measured"] = re.search(r'name="measured" value="([^"]+)"', text)[1]
             assert [page(it, path, **form)[0] for it in (reader, boss, boss)] == [403, 303, again], path
         await Stream.user(node, creator, "s3cr3t")
 

@@ -19,6 +19,7 @@ import pytest
 import former_servers
 from conftest import binaries
 from harness import DOMAIN, TOLERANT, Cluster, Harness, Node, Stream, eventually, wait_until
+from installation import last_release
 from move_at_scale import chatting, spread, timed
 from postgres import postgres
 from test_erasure import history
@@ -66,10 +67,10 @@ def write_source(path: Path, each: int) -> None:
 
 
 @contextmanager
-def filled(backend: str, each: int) -> Iterator[Cluster]:
+def filled(backend: str, each: int, programs: Path | None = None) -> Iterator[Cluster]:
     """Three members that have imported the source."""
     with ExitStack() as stack:
-        cluster = stack.enter_context(Cluster.temporary(binaries(), settings=[TOLERANT], off=["web"])).form()
+        cluster = stack.enter_context(Cluster.temporary(programs or binaries(), settings=[TOLERANT], off=["web"])).form()
         node, source = cluster.nodes[0], cluster.directory / "source.xml"
         node.printed("room serve")
         node.printed("chat enable --with pubsub --upload-url", "https://{}:{}".format(*node.websocket))
@@ -255,7 +256,7 @@ def test_benchmark_chat_stays_fast_and_memory_bounded(backend: str, tmp_path: Pa
 
         def clear() -> dict:
             node.printed("room clear desk")
-            wait_until(lambda: not node.xmpp("room", "show", "desk")["erased"]["running"], "its files were searched", 1800)
+            wait_until(lambda: not node.xmpp("room", "show", "desk")["erased"]["running"], "its files are judged", 1800)
             last = stores(cluster)[0]["last"]
             wait_until(lambda: all(it["cursor"] >= last for it in stores(cluster)), "the stores have erased it", 600)
             return {}
@@ -267,6 +268,32 @@ def test_benchmark_chat_stays_fast_and_memory_bounded(backend: str, tmp_path: Pa
         for name, result in results.items():
             assert result["latency_ms"]["p99"] < 100, name
             assert result["node_growth_mib"] < 200 and result.get("memory_mib", 0) < 200, name
+
+
+@pytest.mark.slow
+@pytest.mark.skipif("XMPP_BENCHMARK" not in os.environ, reason="needs an idle machine and an optimised build")
+@pytest.mark.ceiling(7200)
+@pytest.mark.parametrize("backend", BACKENDS)
+def test_benchmark_chat_stays_fast_while_the_messages_of_the_last_release_are_indexed(backend: str) -> None:
+    each = int(os.environ.get("XMPP_MESSAGES", "1000000")) // 2
+    with filled(backend, each, last_release()) as cluster:
+        for member in cluster.nodes:
+            member.restart(binaries() / "xmpp-node")
+            cluster.settled()
+        node = cluster.nodes[0]
+        for name in ("ann", "bob"):
+            node.user(name, former_servers.PASSWORD)
+
+        def index() -> dict:
+            node.printed("cluster level raise --yes")
+            assert "indexed_percent" in node.ask("show_storage", {})
+            while "indexed_percent" in node.ask("show_storage", {}):
+                time.sleep(1)
+            return {}
+
+        result = measured(cluster, index)
+        print(json.dumps({"backend": backend, "messages": 2 * each, **result}, indent=1))
+        assert result["latency_ms"]["p99"] < 100
 
 
 def stores(cluster: Cluster) -> list[dict]:

@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 from urllib.parse import quote
+from zipfile import ZipFile
 
 import pytest
 from playwright.async_api import Page, expect
@@ -85,7 +86,7 @@ async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None
         await reported(page, "The user was added.")
         await follow(page, "Set a password")
         await send(page, "Set the password", {"New password": PASSWORD, "Confirm password": PASSWORD})
-        await reported(page, "The password was changed.")
+        await reported(page, "The password is set.")
 
         await follow(page, "Change name and groups")
         await send(page, "Save", {"Display name": MARKUP, "Shared groups": "\n".join(map(str, range(17)))})
@@ -133,7 +134,7 @@ async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None
 
         await follow(page, "Remove")
         await send(page, "Remove the user")
-        await reported(page, "The user was removed.")
+        await reported(page, "The user was removed. Erased: 1 user.")
         assert second.xmpp("user", "list", ODD) == []
 
     log = first.log.read_text()
@@ -161,26 +162,31 @@ async def test_a_room_is_limited_and_cleared_and_a_user_is_exported_and_erased(h
         await follow(page, "Export")
         async with page.expect_download() as download:
             await send(page, "Download")
-        exported = (await (await download.value).path()).read_text()
+        assert (await download.value).suggested_filename == "ann@example.test.zip"
+        with ZipFile(await (await download.value).path()) as archive:
+            exported = "".join(archive.read(it).decode() for it in archive.namelist())
         assert "by ann" in exported and "by bob" not in exported and "stored_key" not in exported
 
         await follow(page, "Cancel")
         await follow(page, "Remove")
         await page.get_by_label("Also erase the user's messages in all rooms").check()
         await send(page, "Remove the user")
-        await reported(page, "The user was removed.")
+        await expect(page.locator("#amounts")).to_have_text("This permanently erases 1 user, 1 room message.")
+        assert texts() == ["by ann", "by bob"]
+        await send(page, "Remove the user")
+        await reported(page, "The user was removed. Erased: 1 user, 1 room message.")
         assert texts() == ["by bob"]
 
         await follow(page, "Rooms")
         await follow(page, ROOM)
         await follow(page, "Set the retention")
-        await send(page, "Save and erase", {"Days": "0"})
+        await send(page, "Save", {"Days": "0"})
         await faulty(page, "Days", "36500")
-        await send(page, "Save and erase", {"Days": "7"})
+        await send(page, "Save", {"Days": "7"})
         assert call(node, "show_room", name="hall")["archive_days"] == 7
         await follow(page, "Clear")
         await send(page, "Erase the messages")
-        await reported(page, "The messages were erased. Their files follow in the background.")
+        await reported(page, "The room was cleared. Erased: 2 archived messages.")
         assert texts() == []
 
 
@@ -267,7 +273,7 @@ async def test_rooms_and_domains(harness: Harness) -> None:
         await follow(page, "Add an affiliation")
         await page.get_by_label("Affiliation", exact=True).select_option("member")
         await send(page, "Save", {"Address": ann})
-        await reported(page, "The affiliation was saved.")
+        await reported(page, f"The affiliation of {ann} was saved.")
         await expect(page.locator("#occupants tbody tr")).to_contain_text(["<img src=x>"])
         await expect(page.locator("#affiliations tr", has_text=ann)).to_contain_text("member")
         await follow(page, "Change settings")
@@ -282,7 +288,7 @@ async def test_rooms_and_domains(harness: Harness) -> None:
         await send(page, "Destroy the room")
         while (await occupant.next()).get("type") != "unavailable":
             pass
-        await reported(page, "The room was destroyed.")
+        await reported(page, "The room was destroyed. Erased: 1 room.")
 
         await follow(page, "Domains")
         await follow(page, "Add a domain")
@@ -305,7 +311,7 @@ async def test_rooms_and_domains(harness: Harness) -> None:
         await expect(page.get_by_text("This permanently erases 1 user.")).to_be_visible()
         await at.shot("domain-remove")
         await send(page, "Remove the domain", {confirm: "other.test"})
-        await reported(page, "The domain was removed.")
+        await reported(page, "The domain was removed. Erased: 1 user.")
 
         node.xmpp("chat", "enable", "--with", "web-client")
         await follow(page, "Status")

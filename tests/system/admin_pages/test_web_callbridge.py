@@ -53,7 +53,7 @@ async def test_a_form_with_faults_and_then_without_makes_the_bridge_register(clu
             page = await at.log_in()
             await expect(page.locator("#headline")).to_have_text("The bridge is not configured yet.")
             await expect(page.locator("#general")).to_contain_text("no authentication components found")
-            await expect(page.locator("#faults")).to_contain_text("--name is missing")
+            await expect(page.locator("#faults")).to_contain_text("name is not set")
             await page.get_by_role("link", name="Configuration").click()
             await expect(page.get_by_role("heading", name="XMPP server settings")).to_be_visible()
 

@@ -77,7 +77,7 @@ class World:
 
     def candidates(self) -> list[str]:
         """What an administrator might type into a field."""
-        return [f"zed{self.generation}", f"zed{self.generation}.test", "ann", "hall", "other.test", self.file, "7"]
+        return [f"zed{self.generation}", f"zed{self.generation}.test", "ann", "hall", "other.test", self.file, "7", f"ann@{DOMAIN}"]
 
 
 @dataclass

@@ -97,7 +97,9 @@ def test_a_password_is_asked_for_again_and_a_description_stays(node: Node, admin
     form = admin.send(form, {"settings.title": "Vault", "settings.password": "sesame", "settings.max_occupants": "0"})
     form = admin.send(form, {"settings.max_occupants": "5"})
     assert form.invalid.name == "settings.password" and "was not kept" in form.text
-    assert "were saved" in admin.send(form, {"settings.password": "sesame"}).text
+    form = admin.send(form, {"settings.password": "sesame"})
+    assert "only with its new password" in form.text
+    assert "were saved" in admin.send(form, {"settings.password": "sesame", "accepted": True}).text
 
     room = call(node, "show_room", name="vault")
     assert (room["room"]["password"], room["settings"]["title"], room["settings"]["description"]) == (True, "Vault", "second\n")
@@ -201,12 +203,14 @@ def test_a_read_only_account_cannot_clear_the_log(node: Node, admin: Visitor) ->
 async def test_a_deleted_message_names_its_file_and_leaves_both_archives(node: Node, admin: Visitor) -> None:
     ann = await Stream.user(node, "ann", PASSWORD)
     url = await Web(node).upload(ann, b"picture", "plan.png")
-    ann.send(f"<message type='chat' to='cat@{DOMAIN}'><body>{url}</body><x xmlns='jabber:x:oob'><url>{url}</url></x></message>")
+    ann.send(f"<message type='chat' to='cat@{DOMAIN}'><body>the plan</body><x xmlns='jabber:x:oob'><url>{url}</url></x></message>")
     await until_answer(ann)
 
     form = admin.open(link(admin.open("/abuse/messages?owner=cat"), "/abuse/message?"))
-    assert "The file plan.png is deleted too" in form.text
-    assert "was deleted" in admin.send(form, for_everyone=True).text
+    assert "File plan.png, 7 B" in form.text and "erases 1 archived message." in form.text
+    form = admin.send(form, for_everyone=True)
+    assert form.status == 409 and "erases 2 archived messages, 7 B of files." in form.text
+    assert "was deleted. Erased: 2 archived messages, 7 B of files." in admin.send(form).text
     assert [call(node, "find_messages", owner=it)["messages"] for it in ("ann", "cat")] == [[], []]
     assert (await Web(node).ask("GET", url)).status == 404
 

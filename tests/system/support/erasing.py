@@ -10,7 +10,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from application_api import BackEnd
-from harness import DOMAIN, Cluster, Stream, contents, eventually
+from conftest import binaries
+from forms import Visitor
+from harness import DOMAIN, Cluster, Stream, contents, eventually, wait_until
 from raw_client.protocol import SM
 from test_abuse import until_answer
 from test_erasure import history
@@ -26,6 +28,16 @@ BOSS, PHONE = f"boss@{DOMAIN}", f"phone@{DOMAIN}"
 #: Never log in. The first one has an imported archive, and the second one gets offline messages.
 OLD, ABSENT = f"old@{DOMAIN}", f"absent@{DOMAIN}"
 MARK = re.compile(r"mark\d+x")
+SHARING = "urn:xmpp:sfs:0"
+
+
+def attachment(url: str) -> str:
+    return f"<x xmlns='jabber:x:oob'><url>{url}</url></x>"
+
+
+def amount(text: str, unit: str) -> int:
+    found = re.search(rf"(\d+) {unit}", text)
+    return int(found[1]) if found else 0
 
 
 @dataclass(eq=False)
@@ -36,6 +48,14 @@ class Person:
     @property
     def jid(self) -> str:
         return f"{self.name}@{DOMAIN}"
+
+
+@dataclass(eq=False)
+class File:
+    url: str
+    uploader: Person
+    #: Whether it is gone although a message may name it: with its uploader, or by a fault of the last release.
+    is_lost: bool = False
 
 
 @dataclass(eq=False)
@@ -51,15 +71,8 @@ class Planted:
     id: str | None = None
     stanza_id: str | None = None
     is_old: bool = False
-    url: str | None = None
+    file: File | None = None
     is_erased: bool = False
-    #: None if the manual leaves it open.
-    has_file: bool | None = True
-
-    def erase(self) -> None:
-        if not self.is_erased and self.has_file:
-            self.has_file = False if self.author and self.author.name == self.sent_as else None
-        self.is_erased = True
 
 
 @dataclass
@@ -70,6 +83,9 @@ class Company:
     folder: Path
     people: list[Person] = field(default_factory=lambda: [Person(it) for it in ("ann", "bob", "cyd")])
     planted: list[Planted] = field(default_factory=list)
+    files: list[File] = field(default_factory=list)
+    #: Whether the cluster still runs the last release.
+    is_former: bool = False
     numbers: int = 0
     #: While the phone sleeps: the number of planted things before that.
     asleep_since: int | None = None
@@ -148,11 +164,11 @@ class Company:
 
     def erase(self, fits: Callable[[Planted], object]) -> None:
         for it in filter(fits, self.planted):
-            it.erase()
+            it.is_erased = True
 
     async def send(self, it: Planted, content: str) -> tuple[str, str | None]:
         """Returns its id, and the one that a room has given it."""
-        identity, kind = f"id{self.mark().removeprefix('mark')}", "groupchat" if it.place in (HALL, DESK) else "chat"
+        identity, kind = f"id{self.mark().removeprefix('mark')}", "groupchat" if it.place.endswith(ROOMS) else "chat"
         it.author.stream.send(f"<message type='{kind}' to='{it.place}' id='{identity}'>{content}</message>")
         own = [stanza for stanza in await until_answer(it.author.stream) if stanza.get("id") == identity]
         assert [stanza.get("type") for stanza in own] == [kind] * (kind == "groupchat"), [*map(ET.tostring, own)]
@@ -160,15 +176,43 @@ class Company:
 
     # Ways in
 
-    async def say(self, has_file: bool = False) -> None:
+    def plant_message(self) -> Planted:
         author = self.dice.choice(self.people)
-        it = self.plant(self.dice.choice([HALL, HALL, DESK, PHONE, ABSENT]), author, sent_as=author.name)
-        if has_file:
-            it.url = await self.web.upload(author.stream, f"file-{it.marks[0]}".upper().encode())
-        it.id, it.stanza_id = await self.send(it, f"<body>{it.marks[0]} {it.url or ''}</body>")
+        return self.plant(self.dice.choice([HALL, HALL, DESK, PHONE, ABSENT]), author, sent_as=author.name)
+
+    async def upload(self, it: Planted) -> str:
+        it.file = File(await self.web.upload(it.author.stream, f"file-{it.marks[0]}".upper().encode()), it.author)
+        self.files.append(it.file)
+        return it.file.url
+
+    async def say(self) -> None:
+        it = self.plant_message()
+        it.id, it.stanza_id = await self.send(it, f"<body>{it.marks[0]}</body>")
 
     async def share(self) -> None:
-        await self.say(has_file=True)
+        it = self.plant_message()
+        it.id, it.stanza_id = await self.send(it, f"<body>{it.marks[0]} {await self.upload(it)}</body>")
+
+    async def share_with_caption(self) -> None:
+        it = self.plant_message()
+        it.id, it.stanza_id = await self.send(it, f"<body>{it.marks[0]}</body>{attachment(await self.upload(it))}")
+
+    async def share_in_two(self) -> None:
+        """As Dino does: a message announces the file, and a second one attaches its link. The last release removes only the first."""
+        if self.is_former:
+            return
+        it = self.plant_message()
+        announcement = f"<file-sharing xmlns='{SHARING}'><file xmlns='urn:xmpp:file:metadata:0'/></file-sharing>"
+        it.id, it.stanza_id = await self.send(it, f"<body>{it.marks[0]}</body>{announcement}")
+        it.marks.append(self.mark())
+        attach = f"<attach-to xmlns='urn:xmpp:message-attaching:1' id='{it.stanza_id or it.id}'/><sources xmlns='{SHARING}'/>"
+        await self.send(it, f"<body>{it.marks[-1]}</body>{attachment(await self.upload(it))}{attach}")
+
+    async def forward(self) -> None:
+        if original := self.choose(lambda it: it.file and not it.file.is_lost):
+            it = self.plant_message()
+            it.file = original.file
+            it.id, it.stanza_id = await self.send(it, f"<body>{it.marks[0]} {it.file.url}</body>")
 
     async def correct(self) -> None:
         if it := self.choose(self.is_retractable):
@@ -187,11 +231,12 @@ class Company:
     async def on_node(self, it: Planted, request: str) -> None:
         await self.ask(it.author.stream, f"pubsub.{DOMAIN}", f"<pubsub xmlns='{PUBSUB}'>{request}</pubsub>")
 
-    async def ask(self, stream: Stream, to: str, payload: str) -> None:
+    async def ask(self, stream: Stream, to: str, payload: str) -> ET.Element:
         stream.send(f"<iq type='set' id='request' to='{to}'>{payload}</iq>")
         while (answer := await stream.next()).get("id") != "request":
             pass
         assert answer.get("type") == "result", ET.tostring(answer)
+        return answer
 
     # Ways out
 
@@ -201,33 +246,85 @@ class Company:
     async def retract(self) -> None:
         if it := self.choose(self.is_retractable):
             await self.send(it, f"<retract xmlns='urn:xmpp:message-retract:1' id='{it.stanza_id or it.id}'/>")
-            it.erase()
+            it.is_erased = True
 
     async def retract_item(self) -> None:
         if it := self.choose(lambda it: it.place == "news"):
             await self.on_node(it, f"<retract node='news'><item id='{it.id}'/></retract>")
-            it.erase()
+            it.is_erased = True
 
     async def moderate(self) -> None:
         if it := self.choose(lambda it: it.stanza_id and it.place in (HALL, DESK)):
             retract = "<retract xmlns='urn:xmpp:message-retract:1'/>"
             await self.ask(self.boss, it.place, f"<moderate xmlns='urn:xmpp:message-moderate:1' id='{it.stanza_id}'>{retract}</moderate>")
-            it.erase()
+            it.is_erased = True
 
     async def delete(self) -> None:
         if it := self.choose(lambda it: it.stanza_id):
-            self.node.ask("delete_message", {"owner": it.place, "id": it.stanza_id})
-            it.erase()
+            it.is_erased = True
+            # The amount covers the named message, and not its other versions.
+            is_exact = len(it.marks) == 1
+            await self.administer(f"abuse delete-message {it.place} {it.stanza_id}", f"/abuse/message?owner={it.place}&id={it.stanza_id}", is_exact=is_exact)
 
     async def clear(self) -> None:
         room = self.dice.choice([HALL, DESK])
-        await asyncio.to_thread(self.node.printed, f"room clear {room}")
         self.erase(lambda it: it.place == room)
+        await self.administer(f"room clear {room}", f"/room/clear?name={room}", room=room)
 
     async def limit_room(self) -> None:
         room = self.dice.choice([HALL, DESK])
-        self.node.printed(f"room set {room} --archive-days 5")
         self.erase(lambda it: it.place == room and it.is_old)
+        await self.administer(f"room set {room} --archive-days 5", f"/room/retention?name={room}", {"days": "5"}, room)
+
+    async def destroy_own_room(self) -> None:
+        """Somebody shares a file in a new room, may forward it, and destroys the room in the app."""
+        owner, room = self.dice.choice(self.people), f"own{self.numbers}@{ROOMS}"
+        owner.stream.send(f"<presence to='{room}/owner'><x xmlns='{MUC}'/></presence>")
+        await self.ask(owner.stream, room, f"<query xmlns='{MUC}#owner'><x xmlns='jabber:x:data' type='submit'/></query>")
+        it = self.plant(room, owner)
+        await self.send(it, f"<body>{it.marks[0]} {await self.upload(it)}</body>")
+        await self.forward()
+
+        await self.ask(owner.stream, room, f"<query xmlns='{MUC}#owner'><destroy/></query>")
+        it.is_erased = True
+
+    async def administer(self, command: str, page: str, typed: dict | None = None, room: str | None = None, is_exact: bool = True) -> str:
+        """Erases by the command or on the page. The amounts that either announces must be those of the effect, and are returned."""
+
+        async def stored() -> tuple[int, int]:
+            return self.node.ask("show_storage", {})["files"]["store_bytes"], await self.count_archived(room) if room else 0
+
+        before = await stored()
+        if self.is_former or self.dice.random() < 0.5:
+            done = await asyncio.to_thread(self.node.run, self.node.binaries / "xmpp", "--socket", self.node.socket, *command.split())
+            assert done.returncode == 0, done
+            amounts = "".join(re.findall(r"Erased: (.*)", done.stderr))
+        else:
+            amounts = await asyncio.to_thread(self.erase_on_page, page, typed or {})
+        await self.settle()
+
+        files, messages = (old - new for old, new in zip(before, await stored(), strict=True))
+        if is_exact and not self.is_former:
+            assert amount(amounts, "B of files") == files, amounts
+            assert not room or amount(amounts, "archived message") == messages, amounts
+        return amounts
+
+    async def count_archived(self, room: str) -> int:
+        query = "<query xmlns='urn:xmpp:mam:2'><set xmlns='http://jabber.org/protocol/rsm'><max>0</max></set></query>"
+        return int((await self.ask(self.boss, room, query)).findtext(".//{*}count") or 0)
+
+    def erase_on_page(self, url: str, typed: dict) -> str:
+        visitor = Visitor.of(self.node)
+        shown = visitor.open(url)
+        # A form whose amounts depend on its fields shows them before it erases.
+        while (result := visitor.send(shown, typed | {it: True for it in shown.visible if it == "accepted"})).status == 409:
+            assert result.text != shown.text, result.text
+            shown = result
+
+        assert result.status == 200, result.text
+        announced, reported = re.findall(r"permanently erases (.*?)\.", shown.text), re.findall(r"Erased: (.*?)\.", result.text)
+        assert announced == reported, (shown.text, result.text)
+        return "".join(reported)
 
     async def limit_all(self) -> None:
         self.node.printed("chat set --archive-days 5")
@@ -245,7 +342,18 @@ class Company:
         # A command that finds nothing fails.
         await self.say_in_hall(leaver)
 
-        self.node.printed(erase if when == "before" else f"user remove {leaver.name}")
+        def own(it: Planted) -> bool:
+            return it.author is leaver and it.place in (HALL, DESK, "news")
+
+        for it in self.files:
+            it.is_lost |= it.uploader is leaver
+        if when == "before":
+            written = sum(len(it.marks) for it in self.planted if own(it) and not it.is_erased and it.place != "news")
+            self.erase(own)
+            amounts = await self.administer(erase, f"/user/remove?name={leaver.name}", {"erase_messages": True})
+            assert self.is_former or amount(amounts, "room message") == written, amounts
+        else:
+            self.node.printed(f"user remove {leaver.name}")
         if when == "after":
             self.node.printed(erase)
         namesake = Person(leaver.name)
@@ -255,11 +363,7 @@ class Company:
         if when == "namesake":
             await self.say_in_hall(namesake)
             self.node.printed(f"{erase} --former 1")
-
-        for it in self.planted:
-            if it.author is leaver:
-                it.is_erased |= it.place in (HALL, DESK, "news")
-                it.has_file = False
+        self.erase(own)
 
     async def say_in_hall(self, author: Person) -> None:
         it = self.plant(HALL, author, sent_as=author.name)
@@ -272,6 +376,27 @@ class Company:
         self.node.printed(f"user rename {it.name} {new} --yes")
         it.name = new
         it.stream = await self.log_in(it.jid)
+
+    async def upgrade(self) -> None:
+        """Ends the grace period of the files that the last release has left behind."""
+        await self.cluster.whole()
+        self.has_absent_member = False
+        for it in self.files:
+            it.is_lost |= not self.is_served(it)
+        for member in self.cluster.nodes:
+            member.binaries = binaries()
+            member.restart()
+            self.cluster.settled()
+        self.node.printed("cluster level raise --yes")
+        self.is_former = False
+
+        left = {it.url for it in self.files if not it.is_lost and not self.is_named(it)}
+        wait_until(lambda: {it["url"] for it in self.node.xmpp("erasure", "files")} == left, "the files without messages are listed")
+        if left:
+            wait_until(lambda: "left-files" in self.node.printed("erasure list"), "their grace period begins")
+            assert all(self.is_served(it) for it in self.files if it.url in left)
+            self.node.printed("erasure now left-files")
+        await self.log_in_all()
 
     async def sleep_or_wake(self) -> None:
         if self.asleep_since is None:
@@ -319,14 +444,19 @@ class Company:
         assert not marks & self.marks(is_erased=True), f"{where} has {sorted(marks & self.marks(is_erased=True))}"
         return marks
 
+    def is_named(self, file: File) -> bool:
+        return any(it.file is file and not it.is_erased for it in self.planted)
+
+    def is_served(self, file: File) -> bool:
+        return {200: True, 404: False}[self.web.ask_now("GET", file.url, self.node.websocket).status]
+
     async def settle(self) -> None:
         """The store is changed in the background, and a file only after its message."""
 
         def is_clean() -> bool:
             self.check(self.node.printed("data export -"), "an export")
-            for it in self.planted:
-                if it.url and it.has_file is not None:
-                    assert self.web.ask_now("GET", it.url, self.node.websocket).status == (200 if it.has_file else 404), f"the file of {it}"
+            for it in [] if self.is_former else self.files:
+                assert self.is_served(it) == (self.is_named(it) and not it.is_lost), f"{it} of {[its for its in self.planted if its.file is it]}"
             return True
 
         await eventually(is_clean, "all that was erased is gone", 30)

@@ -7,6 +7,7 @@
 
 mod abuse;
 mod access;
+mod advice;
 mod backups;
 mod dialog;
 mod domains;
@@ -30,15 +31,15 @@ use axum::http::request::Parts;
 use axum::http::{Method, StatusCode};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Response as HttpResponse};
-use bytesize::ByteSize;
 use maud::{Html, html};
 use xmpp_admin_pages::{Site, Visitor};
 use xmpp_node_api::admin::{
-    AdminError, Call, ErasureScope, ErrorCode, Payload, Request, Response, call,
+    AdminError, Call, ErasureScope, ErasureSize, ErrorCode, Payload, Request, Response, call,
 };
 use xmpp_node_api::shell::word;
 
 use self::dialog::Dialog;
+use self::form::Form;
 use crate::admin::http::Caller;
 use crate::admin::{Control, fulfil};
 
@@ -93,23 +94,24 @@ impl Admin {
         Payload::unpack(self.ask(call.into()).await?).ok_or_else(unexpected)
     }
 
-    /// The domain of users whose names are typed without one.
-    async fn first_domain(&self) -> Result<String, AdminError> {
-        let mut domains = self.request(call::ListDomains {}).await?.into_iter();
-        Ok(domains.next().map(|it| it.name).unwrap_or_default())
+    /// The domains of users, beginning with the first one.
+    async fn domains(&self) -> Result<Vec<String>, AdminError> {
+        let domains = self.request(call::ListDomains {}).await?;
+        Ok(domains.into_iter().map(|it| it.name).collect())
     }
 
-    /// A paragraph that says how much data a change erases; empty if it erases none.
-    async fn erased(&self, scope: ErasureScope) -> Result<Html, Trouble> {
+    async fn measure(&self, scope: &ErasureScope) -> Result<ErasureSize, AdminError> {
         // The dialog refuses such a visitor anyway.
-        if !self.may_change() {
-            return Ok(Html::default());
+        match self.may_change() {
+            true => self.request(call::MeasureErasure(scope.clone())).await,
+            false => Ok(ErasureSize::default()),
         }
-        let size = self.request(call::MeasureErasure(scope)).await?;
-        let amounts = size.described(|it| ByteSize(it).to_string());
-        Ok(
-            html! { @if let Some(amounts) = amounts { p { "This permanently erases " strong { (amounts) } "." } } },
-        )
+    }
+
+    /// Lets a form erase a scope only after it has shown the amounts, and report them afterwards.
+    async fn announce(&self, form: &mut Form, scope: ErasureScope) -> Result<(), AdminError> {
+        form.set_erasure(&scope, self.measure(&scope).await?);
+        Ok(())
     }
 
     fn page(&self, section: &str, title: &str, main: Html) -> HttpResponse {

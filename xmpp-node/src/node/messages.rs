@@ -30,6 +30,7 @@ pub(crate) fn summaries(
             ..details(it.references())
         },
         nick: nick(router, &it.stored.from),
+        files: Vec::new(),
         id: it.stored.id,
         time: Timestamp::from_unix_ms(time_of_day(it.time)),
         from: it.stored.from,

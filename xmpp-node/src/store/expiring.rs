@@ -1,5 +1,6 @@
 //! The leader finds the messages that are beyond the retention of their room, and the expired
-//! offline messages, so that `apply` can erase them. It also finds the files of cleared rooms.
+//! offline messages, so that `apply` can erase them. Below level 11, it also erases the archives of
+//! cleared rooms.
 //!
 //! The leader rests for as long as each step has taken, and while the journal is congested, so that
 //! stanzas come first.
@@ -8,9 +9,9 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 use xmpp_base::runtime::ticks;
+use xmpp_core::modules::offload;
 use xmpp_core::modules::retention::{Round, Sweep};
-use xmpp_core::modules::store::{Failure, Page, Query, journal};
-use xmpp_core::modules::{offload, retraction};
+use xmpp_core::modules::store::{Page, journal};
 use xmpp_replication::steps;
 
 use super::Store;
@@ -63,11 +64,6 @@ async fn sweep(store: &Store, mut next: Option<Sweep>) -> bool {
             return false;
         }
 
-        if retraction::is_busy(&store.applied.router()) {
-            ticks::next(CHECK_INTERVAL).await;
-            continue;
-        }
-
         let began = Instant::now();
         let has_erased = steps::fenced(&store.applied, step(store, place)).await;
         // One unreadable place must not keep the others from expiring.
@@ -88,20 +84,7 @@ async fn step(store: &Store, place: &Sweep) -> Option<bool> {
         (place.query(&router), journal(&router).last())
     };
     let page = match query {
-        Some(query) => match store.query(cursor, query.clone()).await {
-            // The cluster's retention has erased the row before the page, and all earlier ones.
-            Err(Failure::NotFound) => store
-                .query(
-                    cursor,
-                    Query {
-                        after: Vec::new(),
-                        ..query
-                    },
-                )
-                .await
-                .ok()?,
-            answer => answer.ok()?,
-        },
+        Some(query) => store.query(cursor, query).await.ok()?,
         None => Page::default(),
     };
 

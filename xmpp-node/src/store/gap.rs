@@ -31,6 +31,7 @@ impl Gap {
     /// and the possible gap.
     pub(crate) fn after_recovery(router: &mut Router, epoch: u64) -> Option<(String, Self)> {
         backend::begin_epoch(router, epoch);
+        router.restart_index();
         let is_embedded = Backend::decode(&journal(router).settings()?.backend).is_embedded();
         is_embedded.then(|| (router.cluster().to_owned(), Self::new(router, u64::MAX)))
     }

@@ -1,11 +1,12 @@
 //! Reports the free space of the store's disk through the log, so that `apply` can divide it into
-//! shares.
+//! shares, and derive the quota of files from it.
 
 use std::time::Duration;
 
 use xmpp_base::runtime::ticks;
 use xmpp_base::system;
 use xmpp_core::modules::shares::{Disk, disk_report, needs_disk_reports};
+use xmpp_core::modules::upload;
 
 use super::{Store, blocking};
 
@@ -13,13 +14,17 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Reports for ever, whenever the space has changed much.
 pub(super) async fn run(store: &Store) {
-    let mut end = store.applied.journal_end();
+    let mut applied = store.applied.index();
     loop {
         ticks::next(CHECK_INTERVAL).await;
         let disk = measure(store).await;
-        let Some(disk) = disk.filter(|it| needs_disk_reports(&store.applied.router(), *it)) else {
-            // The sender lives as long as the store.
-            _ = end.changed().await;
+        let is_needed = |disk: &Disk| {
+            let router = store.applied.router();
+            needs_disk_reports(&router, *disk) || upload::follows_disks(&router)
+        };
+        let Some(disk) = disk.filter(is_needed) else {
+            // The senders live as long as the store.
+            _ = applied.changed().await;
             continue;
         };
         let now = system::now().unix_ms();

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 use xmpp_base::runtime::ticks;
+use xmpp_core::modules::references;
 use xmpp_core::modules::store::{Settings, budget, journal};
 use xmpp_node_api::status::StoreState;
 
@@ -78,6 +79,11 @@ pub(super) async fn run(store: &Store) {
                 external.trimmable(budget).min(held.unwrap_or(u64::MAX))
             }
         };
+
+        // The index would have to read them back from a store.
+        let indexed = references::indexed_through(&store.applied.router());
+        let indexed = indexed.filter(|it| *it >= trimmed() && budget.used < budget.limit / 8);
+        let through = through.min(indexed.unwrap_or(u64::MAX));
 
         if through > trimmed() && consensus.leader() == Some(own) {
             let request = store

@@ -62,6 +62,10 @@ pub struct MessageSummary {
     pub text: String,
     /// The nickname of the author in a room. Anybody can choose any free nickname.
     pub nick: Option<String>,
+    /// The uploaded files that it names; only in the answer of `find_messages` to an
+    /// administrator.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub files: Vec<UploadedFile>,
     /// The details of a message.
     #[serde(flatten)]
     pub details: super::MessageDetails,

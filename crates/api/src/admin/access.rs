@@ -109,7 +109,7 @@ impl fmt::Display for AccessReason {
             Self::Admin => "admin",
             Self::Member => "individual member",
             Self::Domain => "the whole domain is a member",
-            Self::Open => "open room",
+            Self::Open => "open room: everybody can read it",
             Self::Other => "a reason that this release does not know",
         })
     }

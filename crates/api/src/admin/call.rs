@@ -438,7 +438,7 @@ declare::requests! {
         /// 1 to 36500. If omitted, only the cluster's retention applies.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         days: Option<u32>,
-    } -> Done,
+    } -> Consequences,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("days", days.and_then(chat::validate_days))],
         object: [name], change: [days.map_or_else(|| "never".to_owned(), |it| format!("days={it}"))],
         scopes: [Erase], names: [room("name", name)];
@@ -1016,6 +1016,19 @@ declare::requests! {
     } -> Box<Exported>,
         role: Admin, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [],
         scopes: [Erase], names: [address("name", name)];
+    /// Returns a page of the messages that a user has written to other users, and that only their
+    /// archives have. Each record names the recipient.
+    "export_direct_messages" ExportDirectMessages {
+        /// Name of the user.
+        name: String,
+        /// As in `export_room_messages`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        former: Option<u32>,
+        /// The `next` of the previous page.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        after: Option<String>,
+    } -> Box<Exported>,
+        role: Admin, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [];
     /// Erases some of a user's room messages. Repeat it until `next` is absent. Requires level 9.
     "erase_room_messages" EraseRoomMessages {
         /// Name of the user.
@@ -1040,6 +1053,13 @@ declare::requests! {
     } -> FilePage,
         role: Admin, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [],
         scopes: [Erase], names: [user("name", name)];
+    /// Lists the files that wait for the erasure `left_files`.
+    "list_left_files" ListLeftFiles {
+        /// The `next` of the previous page.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        after: Option<String>,
+    } -> FilePage,
+        role: Admin, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Returns one MiB of an uploaded file.
     "read_file" ReadFile {
         /// The file's URL.
@@ -1075,7 +1095,7 @@ declare::requests! {
     "block_domains" BlockDomains {
         /// The domains, 1 to 200.
         domains: Vec<String>,
-    } -> Done,
+    } -> Consequences,
         role: Admin, writes: true, runs: CaughtUp, check: [count("domains", domains.len(), 1..=MAX_BLOCKED_PER_REQUEST)],
         object: [audit::list(domains)], change: [];
     /// Removes domains from the list of blocked domains. Also succeeds for a domain that is not

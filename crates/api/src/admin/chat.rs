@@ -59,11 +59,12 @@ pub struct Upload {
     /// Daily upload quota per user; a bridge has ten times as much. Default ten times the maximum
     /// file size.
     pub daily_bytes: Option<u64>,
-    /// Maximum total size of all files. Default 4 MiB per user but at least 4 GiB, or no limit
-    /// with an S3 bucket.
+    /// Maximum total size of all files. By default, they can take up to four fifths of the
+    /// space that each member's disk has for the store. In PostgreSQL, 4 MiB per user but at
+    /// least 4 GiB; no limit with an S3 bucket.
     pub total_bytes: Option<u64>,
-    /// File retention in days. With the default, 0, files last as long as archived messages, but
-    /// at least 30 days.
+    /// File retention in days. With the default, 0, a file lasts as long as a stored message
+    /// names it. Other files follow the retention of archives, but last at least 30 days.
     pub days: u32,
     /// The S3 bucket for the files. By default, files are kept in the store.
     pub bucket: Option<UploadBucket>,

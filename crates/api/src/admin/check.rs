@@ -153,7 +153,9 @@ pub(super) fn validate_targets(targets: &[ErasureTarget]) -> Option<ValidationEr
             ErasureTarget::RoomArchive { name, days } => {
                 validate_address(name).or_else(|| chat::validate_days(*days))
             }
-            ErasureTarget::OfflineMessages {} | ErasureTarget::RoomFiles {} => None,
+            ErasureTarget::OfflineMessages {}
+            | ErasureTarget::RoomFiles {}
+            | ErasureTarget::LeftFiles {} => None,
         };
         rule.map(|rule| ValidationError::new(&field, rule))
     })

@@ -45,6 +45,9 @@ pub struct AccessChange {
     pub opened: bool,
     /// Whether it does the opposite of one of these.
     pub closed: bool,
+    /// Whether the room is new, and admits everybody.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub created_open: bool,
 }
 
 /// The beginning of a list of addresses.
@@ -74,7 +77,11 @@ impl Consequences {
         let mut all = Vec::new();
         for change in &self.access {
             let room = &change.room;
-            if change.gained.count > 0 {
+            if change.created_open {
+                all.push(format!(
+                    "{room} is open, so everybody can read it and its history"
+                ));
+            } else if change.gained.count > 0 {
                 let (who, gained) = (change.gained.doing("gain"), &change.gained);
                 all.push(format!("{who} access to {room} and its history: {gained}"));
             } else if change.opened {
@@ -210,6 +217,8 @@ impl Request {
             | Self::SetUser { .. }
             | Self::InviteUser { .. }
             | Self::RenameUser { .. }
+            | Self::SetRoomRetention { .. }
+            | Self::BlockDomains { .. }
             | Self::SetReach { .. } => {}
             _ => return None,
         }

@@ -15,7 +15,8 @@ pub const MAX_GRACE_SECONDS: u64 = 3650 * 86_400;
 pub const MAX_ERASURE_TARGETS: usize = 1000;
 
 /// The target of an erasure. The text form is `user/ann`, `room-service/DOMAIN`, `domain/DOMAIN`,
-/// `archive/DAYS`, `files/DAYS`, `room-archive/ROOM/DAYS`, `offline-messages` or `room-files`.
+/// `archive/DAYS`, `files/DAYS`, `room-archive/ROOM/DAYS`, `offline-messages`, `room-files` or
+/// `left-files`.
 #[derive(
     Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]
@@ -57,6 +58,8 @@ pub enum ErasureTarget {
     OfflineMessages {},
     /// The files of messages that the retention of a room ends from now on. Requires level 10.
     RoomFiles {},
+    /// The files that earlier releases kept without a message. `list_left_files` names them.
+    LeftFiles {},
 }
 
 impl ErasureTarget {
@@ -77,7 +80,17 @@ impl ErasureTarget {
             }
             Self::OfflineMessages {} => "offline messages beyond the retention period".to_owned(),
             Self::RoomFiles {} => "the files of messages that expire in rooms".to_owned(),
+            Self::LeftFiles {} => "the files that no stored message names".to_owned(),
         }
+    }
+
+    /// Whether the data stays in service during the grace period.
+    #[must_use]
+    pub const fn stays_in_service(&self) -> bool {
+        matches!(
+            self,
+            Self::OfflineMessages {} | Self::RoomFiles {} | Self::LeftFiles {}
+        )
     }
 }
 
@@ -92,6 +105,7 @@ impl fmt::Display for ErasureTarget {
             Self::RoomArchive { name, days } => write!(f, "room-archive/{name}/{days}"),
             Self::OfflineMessages {} => f.write_str("offline-messages"),
             Self::RoomFiles {} => f.write_str("room-files"),
+            Self::LeftFiles {} => f.write_str("left-files"),
         }
     }
 }
@@ -101,10 +115,11 @@ impl FromStr for ErasureTarget {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         const FORMS: &str = "must be user/NAME, room-service/DOMAIN, domain/DOMAIN, archive/DAYS, files/DAYS, \
-             room-archive/ROOM/DAYS, offline-messages or room-files";
+             room-archive/ROOM/DAYS, offline-messages, room-files or left-files";
         match text {
             "offline-messages" => return Ok(Self::OfflineMessages {}),
             "room-files" => return Ok(Self::RoomFiles {}),
+            "left-files" => return Ok(Self::LeftFiles {}),
             _ => {}
         }
 
@@ -135,7 +150,7 @@ impl FromStr for ErasureTarget {
 pub struct PendingErasure {
     /// The target to erase.
     pub target: ErasureTarget,
-    /// When the target was disabled.
+    /// When the grace period began.
     pub since: Timestamp,
     /// When the target's data will be erased.
     pub due: Timestamp,
@@ -166,6 +181,7 @@ mod tests {
             "room-archive/hall@conference.example.test/7",
             "offline-messages",
             "room-files",
+            "left-files",
         ] {
             let target: ErasureTarget = text.parse().expect("a target");
             assert_eq!(target.to_string(), text);

@@ -14,13 +14,43 @@ pub struct ErasureScope {
     pub targets: Vec<ErasureTarget>,
     /// At most 1000 individual rooms, by name or address.
     pub rooms: Vec<String>,
+    /// A user whose messages in all rooms are erased.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub author: Option<ErasedAuthor>,
+    /// A single message that is deleted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub message: Option<ErasedMessage>,
+}
+
+/// An author, as `erase_room_messages` takes it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ErasedAuthor {
+    /// Name of the user.
+    pub name: String,
+    /// Names a removed user: 1 for the last one who had the name, 2 for the one before.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former: Option<u32>,
+}
+
+/// A message, as `delete_message` takes it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ErasedMessage {
+    /// The user or room that has the message.
+    pub owner: String,
+    /// The id of the message.
+    pub id: String,
+    /// Whether the other party's copy is deleted too.
+    #[serde(default)]
+    pub for_everyone: bool,
 }
 
 impl From<ErasureTarget> for ErasureScope {
     fn from(target: ErasureTarget) -> Self {
         Self {
             targets: vec![target],
-            rooms: Vec::new(),
+            ..Self::default()
         }
     }
 }
@@ -30,8 +60,8 @@ impl ErasureScope {
     #[must_use]
     pub fn room(name: &str) -> Self {
         Self {
-            targets: Vec::new(),
             rooms: vec![name.to_owned()],
+            ..Self::default()
         }
     }
 }
@@ -46,12 +76,16 @@ pub struct ErasureSize {
     pub rooms: u64,
     /// Number of archived messages. A message between two users is stored in both archives.
     pub messages: u64,
-    /// Whether the store could not count all archives in time, so that `messages` is a lower
-    /// bound.
+    /// Number of messages that the scope's author has written in rooms; absent without one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub room_messages: Option<u64>,
+    /// Whether the store could not count all in time, so that the amounts of messages and files
+    /// are lower bounds.
     pub incomplete: bool,
     /// Number of stanzas queued for the users.
     pub waiting: u64,
-    /// Size in bytes of the uploaded files in the store and the S3 bucket.
+    /// Size in bytes of the uploaded files in the store and the S3 bucket, with those that
+    /// lose their last message.
     pub file_bytes: u64,
     /// Whether files would stay in the S3 bucket until `take_over`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -81,6 +115,7 @@ impl ErasureSize {
             count(self.users, "user"),
             count(self.rooms, "room"),
             messages,
+            count(self.room_messages.unwrap_or(0), "room message"),
             count(self.waiting, "offline message"),
             (self.file_bytes > 0).then(|| format!("{} of {files}", bytes(self.file_bytes))),
         ];

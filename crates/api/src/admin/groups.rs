@@ -108,6 +108,9 @@ pub struct GroupRoom {
     /// Whether a closed domain keeps the group's domain out of it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unreachable: bool,
+    /// Whether everybody can read it, and not only its members.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub open: bool,
 }
 
 /// A group with its members.
@@ -134,6 +137,9 @@ pub struct GroupMember {
     /// The rooms whose membership or bookmark the user lacks, because a limit was reached.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing_rooms: Vec<String>,
+    /// The rooms of the group that have banned the user.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub banned_in: Vec<String>,
     /// Why the user is a member. Empty for an automatic member, and below cluster level 8.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sources: Vec<MembershipSource>,

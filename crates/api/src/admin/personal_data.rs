@@ -45,6 +45,9 @@ pub struct ListedFile {
     pub bytes: u64,
     /// When its upload began.
     pub time: Timestamp,
+    /// The address of its uploader, in a list that has several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<String>,
 }
 
 /// A part of a file.

@@ -190,6 +190,10 @@ pub struct RoomDetails {
     /// The days for which the room keeps messages, if it has a retention of its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive_days: Option<u32>,
+    /// The days after which its messages are erased: the shorter of its own retention and that of
+    /// the cluster. Absent if they are kept for ever.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept_days: Option<u32>,
     /// What clearing and that retention have erased; absent if there is nothing to report.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub erased: Option<RoomErasure>,
@@ -212,13 +216,13 @@ pub struct RoomDetails {
 /// What was erased in a room since it was last cleared.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RoomErasure {
-    /// Whether files are still being searched or deleted. The messages are unreadable already.
+    /// Whether files are still being deleted. The messages are unreadable already.
     pub running: bool,
-    /// Number of cleared messages that were searched for files.
+    /// Number of cleared messages that were searched for files; 0 from level 11 on.
     pub searched: u64,
     /// Number of files that were deleted with their messages.
     pub deleted_files: u64,
-    /// Number of links whose files stay, because they may be needed elsewhere.
+    /// Number of files that stay, because they may be needed elsewhere.
     pub kept_files: u64,
 }
 
@@ -228,7 +232,7 @@ impl RoomErasure {
     pub fn described(&self) -> String {
         let (deleted, kept) = (self.deleted_files, self.kept_files);
         let state = if self.running { "; still running" } else { "" };
-        format!("files deleted: {deleted}, links whose files were kept: {kept}{state}")
+        format!("files deleted: {deleted}, files kept: {kept}{state}")
     }
 }
 

@@ -25,6 +25,9 @@ pub struct Storage {
     pub unknown_stores: Vec<String>,
     /// Storage used by uploaded files; absent if there are no files and uploads are disabled.
     pub files: Option<FileUsage>,
+    /// While earlier messages are indexed after an upgrade, the percentage that is done. Until
+    /// then, no file is deleted with its messages.
+    pub indexed_percent: Option<u8>,
     /// Memory usage on each node, by module name.
     pub budgets: BTreeMap<String, Budget>,
     /// Free disk space of this node in bytes, if available.

@@ -334,6 +334,11 @@ fn the_tag_of_every_request_is_its_name() {
             name: name(),
             after: None,
         },
+        Request::ExportDirectMessages {
+            name: name(),
+            former: None,
+            after: None,
+        },
         Request::EraseRoomMessages {
             former: Some(1),
             name: name(),
@@ -343,6 +348,7 @@ fn the_tag_of_every_request_is_its_name() {
             name: name(),
             after: None,
         },
+        Request::ListLeftFiles { after: None },
         Request::ReadFile {
             url: Secret::new(name()),
             part: 0,

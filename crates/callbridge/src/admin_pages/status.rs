@@ -256,7 +256,10 @@ mod tests {
 
     #[test]
     fn without_settings_the_page_says_what_is_missing_and_where_to_give_it() {
-        let fault = Some(("--name is missing".to_owned(), SystemTime::UNIX_EPOCH));
+        let fault = Some((
+            "the domain is not set (--domain)".to_owned(),
+            SystemTime::UNIX_EPOCH,
+        ));
         let view = View {
             uptime: Duration::from_secs(61),
             now: SystemTime::UNIX_EPOCH,
@@ -266,7 +269,7 @@ mod tests {
         let page = main(&view).into_string();
         for text in [
             "1 minute, 1 second",
-            "--name is missing",
+            "the domain is not set (--domain)",
             "no authentication components found",
             "complete the form",
         ] {

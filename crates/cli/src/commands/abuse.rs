@@ -4,11 +4,13 @@ mod shown;
 
 use clap::{Args, Subcommand};
 use xmpp_admin::connection::AdminClient;
-use xmpp_node_api::admin::{MessagePage, MessageSearch, Request, Secret, call};
+use xmpp_node_api::admin::{
+    ErasedMessage, ErasureScope, MessagePage, MessageSearch, Request, Secret, call,
+};
 use xmpp_node_api::time::Timestamp;
 
 use crate::commands::user::details;
-use crate::confirm::{Erasure, InScripts, is_interactive};
+use crate::confirm::{Erasure, InScripts, described, is_interactive, note_erased};
 use crate::{Answer, Failure, Output, done, prompt};
 
 #[derive(Debug, Subcommand)]
@@ -143,7 +145,20 @@ impl AbuseCommand {
                 for_everyone,
                 consent,
             } => {
+                let scope = ErasureScope {
+                    message: Some(ErasedMessage {
+                        owner: owner.clone(),
+                        id: id.clone(),
+                        for_everyone,
+                    }),
+                    ..ErasureScope::default()
+                };
+                // The previous release cannot measure it, and the deletion reports any other fault.
+                let size = client.request(call::MeasureErasure(scope)).await.ok();
+                size.into_iter().for_each(note_erased);
                 if consent.is_needed() {
+                    let amounts = size.as_ref().and_then(described);
+                    let amounts = amounts.map(|it| format!(": {it}")).unwrap_or_default();
                     let search = MessageSearch {
                         owner: owner.clone(),
                         id: Some(id.clone()),
@@ -151,7 +166,7 @@ impl AbuseCommand {
                     };
                     let message = shown::messages(&messages(client, search).await?);
                     confirm(&format!(
-                        "{message}This permanently erases that message, with its corrections and its uploaded files"
+                        "{message}This permanently erases that message, with its corrections and the files that no other message names{amounts}"
                     ))?;
                 }
                 let text = format!("deleted the message {id} of {owner}");

@@ -1,19 +1,25 @@
 //! `xmpp erasure`: lists, cancels and completes the erasures that wait for the end of a grace
 //! period.
 
+use bytesize::ByteSize;
 use clap::{Args, Subcommand};
 use xmpp_admin::connection::AdminClient;
 use xmpp_admin::nearest::instead;
-use xmpp_node_api::admin::{ErasureTarget, MAX_ERASURE_TARGETS, PendingErasure, Request, call};
+use xmpp_node_api::admin::{
+    ErasureTarget, ListedFile, MAX_ERASURE_TARGETS, PendingErasure, Request, call,
+};
 
 use crate::commands::room;
 use crate::confirm::{Erasure, InScripts, current_settings};
+use crate::terminal::inline;
 use crate::{Answer, Failure, Output, managed};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ErasureCommand {
     /// List the pending erasures and when they are due.
     List,
+    /// List the files that wait for the erasure `left-files`.
+    Files,
     /// Erase the data now, without waiting for the end of the grace period.
     Now {
         #[command(flatten)]
@@ -50,6 +56,10 @@ impl ErasureCommand {
         let pending = list(client).await?;
         match self {
             Self::List => Answer::of(output, &pending, || shown(&pending)),
+            Self::Files => {
+                let files = left_files(client).await?;
+                Answer::of(output, &files, || shown_files(&files))
+            }
             Self::Now { chosen, yes } => {
                 let targets = chosen.among(&pending)?;
                 let erasure = Erasure {
@@ -97,6 +107,19 @@ pub(super) async fn list(client: &AdminClient) -> Result<Vec<PendingErasure>, Fa
     Ok(client.request(call::ListErasures {}).await?)
 }
 
+async fn left_files(client: &AdminClient) -> Result<Vec<ListedFile>, Failure> {
+    let mut files = Vec::new();
+    let mut request = call::ListLeftFiles { after: None };
+    loop {
+        let page = client.request(request.clone()).await?;
+        files.extend(page.files);
+        request.after = page.next;
+        if request.after.is_none() {
+            return Ok(files);
+        }
+    }
+}
+
 /// Makes the former default room service the default again, unless there is another.
 /// `cancel_erasure` would leave it a further one.
 async fn restore_default_service(
@@ -140,9 +163,34 @@ fn shown(pending: &[PendingErasure]) -> String {
         return NONE.to_owned();
     }
     let heading = ["ERASED AT", "OUT OF SERVICE SINCE", "TARGET"].map(str::to_owned);
-    let row = |it: &PendingErasure| [it.due.shown(), it.since.shown(), it.target.to_string()];
+    let row = |it: &PendingErasure| {
+        let since = match it.target.stays_in_service() {
+            true => "still in service".to_owned(),
+            false => it.since.shown(),
+        };
+        [it.due.shown(), since, it.target.to_string()]
+    };
     let rows = [heading].into_iter().chain(pending.iter().map(row));
     rows.map(|[due, since, target]| format!("{due:<20}  {since:<20}  {target}\n"))
+        .collect()
+}
+
+fn shown_files(files: &[ListedFile]) -> String {
+    if files.is_empty() {
+        return "No file waits for the erasure left-files\n".to_owned();
+    }
+    let heading = ["UPLOADED AT", "SIZE", "UPLOADER", "NAME"].map(str::to_owned);
+    let row = |it: &ListedFile| {
+        let owner = inline(it.owner.as_deref().unwrap_or_default());
+        [
+            it.time.shown(),
+            ByteSize(it.bytes).to_string(),
+            owner,
+            inline(&it.name),
+        ]
+    };
+    let rows = [heading].into_iter().chain(files.iter().map(row));
+    rows.map(|[time, size, owner, name]| format!("{time:<20}  {size:<10}  {owner:<30}  {name}\n"))
         .collect()
 }
 

@@ -253,7 +253,7 @@ async fn set_blocked(
 
     let chunks = domains.chunks(MAX_BLOCKED_PER_REQUEST);
     for (index, chunk) in chunks.clone().enumerate() {
-        let Err(error) = client.call(&request(chunk, blocks)).await else {
+        let Err(error) = crate::access::change(client, &request(chunk, blocks)).await else {
             continue;
         };
 

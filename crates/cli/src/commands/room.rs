@@ -222,7 +222,8 @@ impl RoomCommand {
                     let warning = format!(
                         "The room {name} will be removed as soon as it is empty, with its settings, members and history{more}"
                     );
-                    confirm_end(client, &name, warning, yes).await?;
+                    let rooms = [name.clone()];
+                    ending(&rooms, warning).ask(client, yes, |it| it).await?;
                 }
                 history::confirm_retention(client, retention.as_ref(), yes).await?;
 
@@ -257,7 +258,8 @@ impl RoomCommand {
                 let warning = format!(
                     "The room {name} will be removed, with its settings, members, history and files"
                 );
-                confirm_end(client, &name, warning, yes).await?;
+                let rooms = [name.clone()];
+                ending(&rooms, warning).confirm(client, yes).await?;
                 let text = format!("removed room {name}");
                 done(client, output, &Request::DestroyRoom { name }, &text).await
             }
@@ -314,21 +316,15 @@ async fn consent(client: &AdminClient, rooms: &Rooms, yes: bool) -> Result<(), F
     erasure.confirm(client, yes).await
 }
 
-/// Asks at a terminal before one room ends.
-async fn confirm_end(
-    client: &AdminClient,
-    name: &str,
-    warning: String,
-    yes: bool,
-) -> Result<(), Failure> {
-    let erasure = Erasure {
+/// The end of single rooms, which needs a confirmation only at a terminal.
+const fn ending(rooms: &[String], warning: String) -> Erasure<'_> {
+    Erasure {
         warning,
         targets: &[],
-        rooms: &[name.to_owned()],
+        rooms,
         word: "end",
         in_scripts: InScripts::Proceeds,
-    };
-    erasure.confirm(client, yes).await
+    }
 }
 
 /// What is lost if all rooms end; none if there are no rooms.

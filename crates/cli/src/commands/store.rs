@@ -302,6 +302,12 @@ fn usage(storage: &Storage) -> String {
             ),
         )
     }));
+    rows.extend(storage.indexed_percent.map(|it| {
+        let text = format!(
+            "{it} % of the earlier messages; no file goes with its messages until that is complete"
+        );
+        ("Indexed", text)
+    }));
     rows.extend(
         storage
             .stores

@@ -143,6 +143,11 @@ pub(crate) enum Event<'a> {
     RoomRemoving(BareJid<'a>),
     /// A file of a message that this room has lost by clearing or retention was deleted, or stays.
     FileJudged(BareJid<'a>, bool),
+    /// Of the files that the archive with this number has lost by clearing or retention, so many
+    /// were deleted, and so many stay.
+    FilesJudged(u64, u64, u64),
+    /// An archive has got a message that this address has written.
+    Archived(&'a str, &'a RoutedStanza),
     /// A store has answered a lookup. The content of its collection says which module has begun it.
     Answered(&'a Lookup, &'a Answer),
     /// A node has read the rows for the lookup with this number, and proposed only their
@@ -238,6 +243,8 @@ pub(crate) enum Fact<'a> {
     Untouched(BareJid<'a>),
     /// New messages of this room are stored.
     StoresMessages(BareJid<'a>),
+    /// Files outlast the messages that expire in rooms.
+    KeepsRoomFiles,
     /// This room has stored messages.
     HasMessages(BareJid<'a>),
     /// The application with this name may learn what happens at this domain.

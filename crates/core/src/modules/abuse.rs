@@ -16,7 +16,7 @@ use super::offline::{self, Backlog};
 use super::retraction::{self, Remains};
 use super::store::{PAGE_BYTES, Row, RowId};
 use super::upload::{self, FileId, Head};
-use super::{carbons, incarnation, push};
+use super::{carbons, incarnation, push, references};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Module, Stored};
@@ -138,7 +138,7 @@ impl Object {
 
 /// The number of all deletions so far.
 pub fn deletions(router: &Router) -> u64 {
-    router.state(THIS).0 + retraction::deleted_files(router)
+    router.state(THIS).0 + retraction::deleted_files(router) + references::deleted_files(router)
 }
 
 /// Whether the client of this session has only proved a password that was replaced since.

@@ -438,6 +438,11 @@ fn has_archive(router: &Router, user: BareJid<'_>) -> bool {
     settings(router).is_on && router.account(user).is_some_and(|it| !it.is_temporary())
 }
 
+/// Whether the archive of a user takes the messages of all conversations.
+pub(super) fn keeps_all(router: &Router, user: BareJid<'_>) -> bool {
+    has_archive(router, user) && preferences::keeps_all(router, user)
+}
+
 fn room_has_archive(router: &Router, room: BareJid<'_>) -> bool {
     settings(router).is_on
         && router.room_service_at(room.domain()).is_some()

@@ -13,7 +13,7 @@
 //! | domain | Nodes admit no client there. All its users are pending too. |
 //! | retention | Older messages or files cannot be read. The module keeps its longer retention until the deadline. |
 //! | retention of a room | The same for one room. A further one replaces it, and is not due earlier. |
-//! | queued messages, files of rooms | Nothing: they are still delivered, which loses nothing. |
+//! | queued messages, files of rooms, left files | Nothing: they are still delivered, which loses nothing. |
 //!
 //! Bounds: a tick erases [`BATCH_SIZE`] targets, and [`MAX_SERVICES`] room services can be pending.
 
@@ -65,12 +65,15 @@ pub enum Target {
     QueuedMessages,
     /// The files of the messages that the retention of a room ends from now on.
     RoomFiles,
+    /// The files whose messages were erased before the cluster had an index of them.
+    LeftFiles,
 }
 
 levels!(Target {
     User | RoomService | Domain | Retention => Level::ERASURE,
     RoomRetention | QueuedMessages => Level::ROOM_RETENTION,
     RoomFiles => Level::COMPLETE_ERASURE,
+    LeftFiles => Level::REFERENCES,
 });
 
 /// A grace period, in milliseconds since 1970.
@@ -332,7 +335,7 @@ fn earliest(router: &Router, target: &Target) -> Result<u64, ConfigureError> {
             let replaced = schedule(router).room_retention(room.ok_or(ConfigureError::Unknown)?);
             return Ok(replaced.map_or(0, |(_, period)| period.due));
         }
-        Target::QueuedMessages | Target::RoomFiles => true,
+        Target::QueuedMessages | Target::RoomFiles | Target::LeftFiles => true,
     };
     exists.then_some(0).ok_or(ConfigureError::Unknown)
 }
@@ -351,7 +354,8 @@ pub(super) fn cancel(cx: &mut Effects<'_>, target: &Target) {
         | Target::Domain(_)
         | Target::RoomRetention(..)
         | Target::QueuedMessages
-        | Target::RoomFiles => {}
+        | Target::RoomFiles
+        | Target::LeftFiles => {}
     }
     cx.emit(Event::Erasure(target, Step::Resume));
 }
@@ -366,7 +370,8 @@ fn erase(cx: &mut Effects<'_>, target: &Target) -> Result<(), ConfigureError> {
         Target::RoomService(_)
         | Target::RoomRetention(..)
         | Target::QueuedMessages
-        | Target::RoomFiles => {}
+        | Target::RoomFiles
+        | Target::LeftFiles => {}
     }
     forget(cx, target);
     cx.emit(Event::Erasure(target, Step::Erase));

@@ -137,10 +137,9 @@ pub(crate) use self::deferred_leaves::broadcast_deferred_leaves;
 pub(crate) use self::extension::RoomEvent;
 pub use self::extension::Traits;
 pub(super) use self::extension::{
-    Admission, affiliate, affiliated_rooms, affiliation_of, configure, create, expire_histories,
-    expire_history, has_history_before, may_read, nick_of, places, recent_messages,
-    remove_from_history, renew_presence, revise_history, send_to_each, send_to_one, set_pinned,
-    set_subject,
+    Admission, affiliate, affiliation_of, configure, create, expire_histories, expire_history,
+    has_history_before, may_read, nick_of, places, recent_messages, remove_from_history,
+    renew_presence, revise_history, send_to_each, send_to_one, set_pinned, set_subject,
 };
 pub use self::extras::RoomExtras;
 pub(super) use self::extras::set_extras;

@@ -62,7 +62,7 @@ pub(super) mod wording;
 
 use serde::{Deserialize, Serialize};
 
-use self::directory::{Directory, Node};
+use self::directory::{Directory, Node, Payload};
 pub(super) use self::gateway::serve_gateway;
 use self::notifications::{
     send_last_items, send_subscribed_items, show_to_contact, show_to_remote,
@@ -131,6 +131,22 @@ impl Stored for State {
 /// Whether PEP is switched on.
 pub fn is_on(router: &Router) -> bool {
     router.state(THIS).is_on
+}
+
+/// The payloads of a user's items that are in no row of the store, including the vCard.
+pub(super) fn small_items<'a>(
+    router: &'a Router,
+    user: BareJid<'_>,
+) -> impl Iterator<Item = &'a str> + use<'a> {
+    let nodes = router
+        .user_state(THIS, user)
+        .into_iter()
+        .flat_map(Directory::nodes);
+    let items = nodes.flat_map(|(_, node)| node.items.iter());
+    items.filter_map(|it| match &it.payload {
+        Payload::Inline(text) => Some(text.as_str()),
+        Payload::Stored(..) => None,
+    })
 }
 
 impl Module for Pep {

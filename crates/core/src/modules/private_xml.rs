@@ -44,6 +44,18 @@ impl Stored for Storage {
     }
 }
 
+/// All elements of a user.
+pub(super) fn elements<'a>(
+    router: &'a Router,
+    user: BareJid<'_>,
+) -> impl Iterator<Item = &'a str> + use<'a> {
+    let all = router
+        .user_state(THIS, user)
+        .into_iter()
+        .flat_map(|it| it.0.iter());
+    all.map(|(_, element)| element.as_str())
+}
+
 impl Module for PrivateXml {
     const SINCE: Level = Level::DEVICES;
     const FEATURES: &[&str] = &[ns::PRIVATE];

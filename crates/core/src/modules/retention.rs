@@ -8,7 +8,8 @@
 //!
 //! The cluster's retention also applies to a room that has a longer one.
 //!
-//! Queued copies and files go with their messages, through [`retraction`].
+//! Queued copies go with their messages through [`retraction`], and files through
+//! [`references`](super::references).
 //!
 //! Bound: a few numbers for each room, and for up to 100 000 removed ones.
 
@@ -140,6 +141,9 @@ impl Module for Retention {
             }
             Event::FileJudged(room, true) => clearing::change(cx, room, |it| it.deleted_files += 1),
             Event::FileJudged(room, false) => clearing::change(cx, room, |it| it.kept_files += 1),
+            Event::FilesJudged(archive, deleted, kept) => {
+                clearing::count_files(cx, archive, deleted, kept);
+            }
             Event::ArchiveRetentionChanged(Some(_))
                 if cx.level() >= Level::COMPLETE_ERASURE && ends_queued(cx).is_none() =>
             {
@@ -186,7 +190,11 @@ impl Module for Retention {
     }
 
     fn holds(router: &Router, fact: Fact<'_>) -> bool {
-        matches!(fact, Fact::HasRetention(room) if room_days(router, room).is_some())
+        match fact {
+            Fact::HasRetention(room) => room_days(router, room).is_some(),
+            Fact::KeepsRoomFiles => *router.state(THIS).keeps_files,
+            _ => false,
+        }
     }
 
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {

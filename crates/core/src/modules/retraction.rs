@@ -1,6 +1,6 @@
 //! Authors retract their messages (XEP-0424). The retraction is delivered and archived like any
 //! message. The original and its corrections (XEP-0308) leave the history of the room and the
-//! queues, tombstones take their places in archives, and their files are deleted. The same follows
+//! queues, tombstones take their places in archives, and their files are judged. The same follows
 //! if a moderator or an administrator removes a message.
 //!
 //! `apply` cannot read the store, so it records a *pending* retraction for each collection. The
@@ -14,9 +14,9 @@
 //! | `steps` | begins and ends a pending retraction |
 //! | `copies`, `windows` | remove them from memory, with bounded work |
 //! | `search`, `rows` | the queries for the stored ones, and their tombstones |
-//! | `files` | deletes their files |
+//! | `files` | reports their files |
 //! | `remains` | begins all this after a moderator or an administrator has removed a message |
-//! | `bulk` | removes the queued copies and the files of cleared and expired messages |
+//! | `bulk` | removes the queued copies of cleared and expired messages |
 //! | `refused` | refuses the correction of a refused message |
 //!
 //! Bounds: a sender can have [`MAX_OF_SENDER`] pending retractions. Once [`MAX_PENDING`] exist, it
@@ -37,7 +37,7 @@ mod windows;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::bulk::{LinkedFiles, is_busy};
+pub use self::bulk::LinkedFiles;
 pub(super) use self::bulk::{has_pending_files, has_queued_before, remove_queued_before};
 pub(super) use self::copies::remove_by_ids;
 pub(super) use self::files::{deleted_files, forget_file};

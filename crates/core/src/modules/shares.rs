@@ -13,8 +13,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use xmpp_rules::limits::DEFAULT_DAILY_BYTES;
 
-pub(super) use self::disk::has_disk_space_for_files;
 pub use self::disk::{Disk, disk_report, needs_disk_reports};
+pub(super) use self::disk::{has_disk_space_for_files, space_for_files};
 pub use self::remote::{SpentQuota, spent_quotas};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;

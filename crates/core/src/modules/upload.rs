@@ -23,10 +23,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use xmpp_rules::file_retention::FOREVER;
 
-pub use self::deletion::{bridge_of, is_owner};
-pub(super) use self::deletion::{delete, withdraw};
+pub use self::deletion::{bridge_of, is_owner, owners};
+pub(super) use self::deletion::{delete, erase, is_uploader, withdraw};
 pub use self::file::{FileId, Head, Keys, PART_BYTES};
 pub use self::service::{address, is_served};
+pub(super) use self::slots::MAX_DURATION;
 pub use self::slots::{MAX_ATTEMPTS, SLOT_SECONDS, Slot};
 use self::uploaders::{Bridges, DAY_BYTES, Usage};
 use self::usage::{DAY, Day};
@@ -34,6 +35,7 @@ pub use self::usage::{Deletion, erased_bytes};
 pub(crate) use self::usage::{bytes_of, bytes_of_bridges};
 use super::erasure::{self, Target};
 use super::store::{self, Collection, Content, Data, Owners, Row};
+use super::{archive, shares};
 use crate::jid::BareJid;
 use crate::module::{Entity, Envelope, Event, Fact, Info, Module, Outcome, Stored};
 use crate::router::{
@@ -141,18 +143,28 @@ pub fn uploads(router: &Router) -> &Uploads {
     router.state(THIS)
 }
 
-/// As [`Settings::total_bytes`], it lets the quota follow the size of the cluster. It needs level
-/// 6.
+/// As [`Settings::total_bytes`], it lets the quota follow the disks of the stores, or else the size
+/// of the cluster. It needs level 6.
 pub const DEFAULT_QUOTA: u64 = 0;
 
 /// The quota for all files that is in effect with these settings.
 pub fn total_bytes(router: &Router, settings: &Settings) -> u64 {
     match settings.total_bytes {
+        DEFAULT_QUOTA if let Some(space) = shares::space_for_files(router) => {
+            uploads(router).bytes(false) + space
+        }
         DEFAULT_QUOTA if router.level() >= Level::UPLOAD_SIZED_QUOTA => {
             router.size().file_bytes(router.lasting_users() as u64)
         }
         bytes => bytes,
     }
+}
+
+/// Whether the quota needs the nodes' reports of their disks.
+pub fn follows_disks(router: &Router) -> bool {
+    let settings = uploads(router).settings();
+    router.level() >= Level::UPLOAD_DISK_QUOTA
+        && settings.is_some_and(|it| it.total_bytes == DEFAULT_QUOTA)
 }
 
 /// Whether a file is out of service at the time `now`: it is beyond a pending retention, or the
@@ -164,7 +176,7 @@ pub fn is_hidden(router: &Router, file: FileId, now: u64) -> bool {
         .iter()
         .any(|(it, _)| is_uploader(it))
         || erasure::pending_retention(router, Content::Files)
-            .is_some_and(|days| usage::day_of(file.time) < usage::day_of(now).saturating_sub(days))
+            .is_some_and(|days| is_beyond(file, days, now))
 }
 
 /// The collection with the files of a user, if the user has ever uploaded one.
@@ -174,6 +186,16 @@ pub fn collection_of(router: &Router, user: BareJid<'_>) -> Option<Collection> {
         content: Content::Files,
         number,
     })
+}
+
+/// Whether a file is in this collection.
+pub const fn is_in(file: FileId, collection: Collection) -> bool {
+    file.collection == collection.number
+}
+
+/// Whether a retention of so many days would erase a file at the time `now`.
+pub fn is_beyond(file: FileId, days: u32, now: u64) -> bool {
+    usage::day_of(file.time) < usage::day_of(now).saturating_sub(days)
 }
 
 /// The URL and the head of the file that a row of such a collection describes.
@@ -365,6 +387,9 @@ impl Module for Upload {
         }
         if cx.level() == Level::FILES_FOLLOW_ARCHIVE {
             retention::replace_earlier_default(cx);
+        }
+        if cx.level() == Level::REFERENCES {
+            retention::follow(cx, archive::settings(cx).days);
         }
     }
 

@@ -512,6 +512,7 @@ impl Router {
                 configured(Ok(()), context);
             }
             Command::ForgetNode { node } => {
+                self.forget_disk(node);
                 if let Some(record) = self.nodes.remove(&node) {
                     let gone = NodeRun {
                         node,

@@ -13,7 +13,7 @@
 
 use super::{Command, Context, Level, NodeRun, Queue, Router, SessionId};
 use crate::module::{Event, Module as _};
-use crate::modules::{erasure, store};
+use crate::modules::{erasure, references, store};
 
 /// Stands for the last run of a node that was left behind. No node counts so many starts.
 const LEFT_BEHIND: u64 = u64::MAX;
@@ -117,6 +117,13 @@ impl Router {
             &mut self.effects(&mut Context::new(0, 0, Vec::new())),
             command,
         );
+    }
+
+    /// Lets the index of references begin again, in a copy of the state whose store may lack rows.
+    pub fn restart_index(&mut self) {
+        if references::indexed_through(self).is_some() {
+            references::restart(&mut self.effects(&mut Context::new(0, 0, Vec::new())));
+        }
     }
 
     /// Forgets the former clusters of which no stanza waits.

@@ -181,6 +181,13 @@ impl Router {
         &Shares::entry(&self.modules).state
     }
 
+    /// The disk of a former member must not limit the quota of files.
+    pub(super) fn forget_disk(&mut self, node: u64) {
+        if self.level >= Level::UPLOAD_DISK_QUOTA {
+            self.usage_mut().forget_disk(node);
+        }
+    }
+
     fn usage_mut(&mut self) -> &mut Usage {
         &mut Shares::entry_mut(&mut self.modules).state
     }

@@ -27,6 +27,8 @@ use crate::jid::BareJid;
 use crate::module::Listed;
 use crate::modules::muc::Muc;
 use crate::modules::muc::state::Rooms;
+use crate::modules::references::{self, Indexing, Judging, List, Memory, Reading};
+use crate::modules::store::{Change, Model, Record, journal};
 use crate::modules::{blocking, muc, roster};
 use crate::stanza::RoutedStanza;
 
@@ -271,3 +273,32 @@ pub const MAX_REQUESTS: usize = shared::MAX_REQUESTS;
 pub const REQUEST_COST: u64 = shared::REQUEST_COST;
 /// Bytes of a roster or a blocklist.
 pub const LIST_BYTES: u64 = crate::user_list::MAX_LIST_BYTES;
+
+/// The next command that a leader would propose for the index, if the store has all records.
+pub fn next_index_step(router: &Router, store: &Model) -> Option<references::Command> {
+    fn run(mut work: impl Reading, router: &Router, store: &Model) -> Option<references::Command> {
+        while let Some(query) = work.query() {
+            let page = store.query(query).unwrap_or_default();
+            work.read(&page);
+        }
+        work.finish(router)
+    }
+
+    let (after, journal) = (references::indexed_through(router)?, journal(router));
+    if after == journal.last() {
+        let mut lists = [List::Agenda].into_iter().chain(List::TIMED);
+        return lists.find_map(|it| run(Judging::new(router, it)?, router, store));
+    }
+
+    // The model does not keep erasures, and the rows that they have erased need none.
+    let earlier = store.rows.iter().map(|((of, _, number), row)| Record {
+        number: *number,
+        change: Change::Put(*of, row.clone()),
+    });
+    let dropped = after + 1..=journal.trimmed();
+    let mut records = Vec::from_iter(earlier.filter(|it| dropped.contains(&it.number)));
+    records.sort_by_key(|it| it.number);
+    records.extend(journal.after(after).cloned());
+    let indexing = Indexing::new(router, Memory::default(), &records, journal.last());
+    run(indexing, router, store)
+}

@@ -24,10 +24,14 @@ pub(super) fn findings(status: &NodeStatus, now: Timestamp) -> impl Iterator<Ite
         let refusal = bridge.refusal.as_ref().filter(|one| recent(one))?;
         Some(refused_bridge(&bridge.name, refusal))
     });
+    // A bridge that has connected since may be the one that had the wrong name. If not, that one
+    // tries again.
+    let attached = status.bridges.iter().filter(|it| it.attached.is_some());
+    let connected = attached.filter_map(|it| it.since).max();
     let strangers = status
         .strangers
         .iter()
-        .filter(move |stranger| recent(&stranger.refusal))
+        .filter(move |stranger| recent(&stranger.refusal) && Some(stranger.refusal.at) >= connected)
         .map(|stranger| refused_bridge(&stranger.name, &stranger.refusal));
     let states = status
         .bridges

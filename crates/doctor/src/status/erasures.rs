@@ -25,7 +25,7 @@ pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
         let since = it.since.shown();
         let due = it.due.shown();
         format!(
-            "{}: disabled since {since}, to be erased at {due}",
+            "{}: pending since {since}, to be erased at {due}",
             it.target
         )
     });

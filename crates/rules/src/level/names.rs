@@ -556,4 +556,12 @@ impl Level {
     pub const RETURNED_ROUTES: Self = V0_9;
     /// The cluster remembers that an OpenID Connect issuer verifies addresses.
     pub const ISSUER_FLAGS: Self = V0_9;
+    /// An index knows the files and authors of messages, and a file goes with its last message.
+    pub const REFERENCES: Self = V0_9;
+    /// The message that attaches the link to an announced file is removed with the announcement.
+    pub const ATTACHED_SOURCES: Self = V0_9;
+    /// An undecided room also becomes private if its first member comes from an app.
+    pub const MEMBERS_FROM_APPS: Self = V0_9;
+    /// The default quota of files follows the free space of the stores' disks.
+    pub const UPLOAD_DISK_QUOTA: Self = V0_9;
 }

@@ -54,6 +54,8 @@ pub enum Content {
     Files,
     /// The events of an application. It needs [`EVENTS`](crate::Level::EVENTS).
     Events,
+    /// The index of what messages refer to. It needs [`REFERENCES`](crate::Level::REFERENCES).
+    References,
 }
 
 /// The rows of one content that one user or room has. They are ordered by the time of their ids,

@@ -155,6 +155,7 @@ pub(super) fn collection(row: &tokio_postgres::Row) -> Result<Collection, CallEr
         Content::Items,
         Content::Files,
         Content::Events,
+        Content::References,
     ];
     let content = all.into_iter().find(|it| *it as i16 == content);
     Ok(Collection {

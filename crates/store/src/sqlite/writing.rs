@@ -285,7 +285,7 @@ fn is_outdated(connection: &Connection, record: &Record) -> Result<bool, Error> 
 /// Whether two records give an item, such as a read marker, a new value. That is frequent, and the
 /// old value is not worth a checkpoint.
 fn is_update(erasure: &Record, next: &Record) -> bool {
-    matches!(&next.change, Change::Put(of, row) if of.content == Content::Items && erasure.change == Change::erase(*of, row.id))
+    matches!(&next.change, Change::Put(of, row) if matches!(of.content, Content::Items | Content::References) && erasure.change == Change::erase(*of, row.id))
 }
 
 /// Deletes the previous erasure of the same ids, since this one erases all that it did.

@@ -209,7 +209,7 @@ fn of_module(name: &str, json: &str) -> Command<'static> {
             }
         };
     }
-    among!(abuse accounts acme applications archive contact_addresses conversations devices erasure events federation gateways groups invitations jitsi muc operator_records origins password pep push reach remote_presence retention roster self_service sending shared_certificate shared_roster sleep spam_reports store transfer upload web_accounts web_client)
+    among!(abuse accounts acme applications archive contact_addresses conversations devices erasure events federation gateways groups invitations jitsi muc operator_records origins password pep push reach references remote_presence retention roster self_service sending shared_certificate shared_roster sleep spam_reports store transfer upload web_accounts web_client)
 }
 
 fn parse<'a, T: Deserialize<'a>>(json: &'a str) -> T {

@@ -10,7 +10,7 @@ use xmpp_core::modules::muc::Switch;
 use xmpp_core::modules::retention::Sweep;
 use xmpp_core::modules::shares::{Disk, disk_report};
 use xmpp_core::modules::{
-    abuse, accounts as account, applications, erasure, events, groups, muc, push, store,
+    abuse, accounts as account, applications, erasure, events, groups, muc, push, retention, store,
 };
 
 /// What clients and bridges send, in the form of [`STANZAS`].
@@ -128,11 +128,27 @@ impl Traffic {
             return;
         };
 
+        if let Sweep::Cleared(archive) = place {
+            return self.search_cleared(model, archive);
+        }
         let page = place.query(router).and_then(|it| model.query(&it).ok());
         let cursor = store::journal(router).last();
         if let Some(command) = place.command(router, cursor, &page.unwrap_or_default()) {
             self.harness.propose(1, &command.into());
         }
+    }
+
+    /// A leader of that release read the archive of a cleared room before it erased it.
+    fn search_cleared(&mut self, model: &Model, archive: store::Collection) {
+        let page = model.query(&store::Query::of(archive)).expect("a page");
+        assert!(page.is_complete);
+        let searched = retention::Searched {
+            collection: archive.number,
+            rows: page.rows.len() as u64,
+            ..retention::Searched::default()
+        };
+        self.harness
+            .propose(1, &retention::Command::AdvanceClearing(searched).into());
     }
 
     /// The app server answers the last notification in its queue.

@@ -1,7 +1,7 @@
 //! Files without a retention of their own, the margin of the disks, and a restored cluster.
 
-use xmpp_core::modules::archive;
 use xmpp_core::modules::shares::{Disk, disk_report};
+use xmpp_core::modules::{archive, references};
 use xmpp_rules::file_retention::{FOLLOW_ARCHIVE, FOREVER};
 
 use super::*;
@@ -21,8 +21,13 @@ impl Files {
         self.fixture.harness.propose(1, &command);
     }
 
+    /// The age at which a file goes that no message names.
     fn days(&self) -> u32 {
-        self.state().settings().expect("it is on").days
+        const NOW: u64 = 1000;
+        let router = &self.fixture.harness.router;
+        let first =
+            references::aged_before(router, archive::settings(router).days, NOW * DAY * 1000);
+        first.map_or(FOREVER, |it| (NOW - it / (DAY * 1000)) as u32)
     }
 }
 

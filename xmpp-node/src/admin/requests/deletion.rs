@@ -4,6 +4,7 @@
 //! What does not exist is an error, so that a success always means that something was deleted.
 
 pub(super) mod files;
+mod likeness;
 pub(super) mod messages;
 
 use xmpp_core::jid::Jid;

@@ -33,7 +33,7 @@ pub(super) async fn schedule_erasure(
             Target::Domain(name) | Target::RoomService(name) => {
                 require_unused(&state.router(), "targets", name)?;
             }
-            Target::User(_) | Target::Retention(..) | Target::RoomFiles => {}
+            Target::User(_) | Target::Retention(..) | Target::RoomFiles | Target::LeftFiles => {}
             Target::RoomRetention(..) | Target::QueuedMessages => {
                 state.require_level(Level::ROOM_RETENTION)?;
             }
@@ -172,6 +172,9 @@ pub(super) fn resolve_targets(
         ErasureTarget::RoomFiles {} => state
             .require_level(Level::COMPLETE_ERASURE)
             .map(|()| Target::RoomFiles),
+        ErasureTarget::LeftFiles {} => state
+            .require_level(Level::REFERENCES)
+            .map(|()| Target::LeftFiles),
     };
     named.iter().map(target).collect()
 }

@@ -2,25 +2,31 @@
 //!
 //! The state knows users, rooms and the bytes of files. The store counts archived messages, one
 //! archive at a time so that clients keep a thread for their queries, and for at most
-//! [`COUNT_TIMEOUT`].
+//! [`COUNT_TIMEOUT`]. The same time covers the [`files`] that go with those messages.
+
+mod files;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout_at};
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::erasure::Target;
 use xmpp_core::modules::offline::Backlog;
 use xmpp_core::modules::store::{self, Collection, Content, Query};
-use xmpp_core::modules::{archive, retention, transfer, upload};
-use xmpp_core::router::Router;
-use xmpp_node_api::admin::{AdminError, ErasureScope, ErasureSize};
+use xmpp_core::modules::{archive, references, retention, transfer, upload};
+use xmpp_core::router::{Level, Router};
+use xmpp_node_api::admin::{AdminError, ErasedAuthor, ErasureScope, ErasureSize};
 use xmpp_rules::file_retention;
 
+use self::files::Ended;
+use super::deletion::messages::deleted_copies;
 use super::deletion::stored_offline_messages;
 use super::erasure::resolve_targets;
+use super::personal_data::messages::visit_room_messages;
 use super::state::Reader;
 use crate::store::Store;
+use xmpp_core::modules::archive::FoundMessage;
 
 const COUNT_TIMEOUT: Duration = Duration::from_secs(10);
 /// A day in milliseconds.
@@ -34,12 +40,44 @@ pub(super) async fn measure_erasure(
     let targets = resolve_targets(state, &scope.targets)?
         .into_iter()
         .collect();
-    let ((mut size, archives), cursor) = {
+    let now = state.now();
+    let (mut size, mut ended, erased) = survey(&state.router(), &targets, &scope.rooms, now);
+    let (keys, cursor) = {
         let router = state.router();
-        let now = state.now();
-        let found = survey(&router, &targets, &scope.rooms, now);
-        (found, store::journal(&router).last())
+        (
+            upload::uploads(&router).keys(),
+            store::journal(&router).last(),
+        )
     };
+    let archives = ended.archives.clone();
+    let mut add = |message: FoundMessage| {
+        let files = keys
+            .unwrap_or_default()
+            .files_of_message(message.xml().as_bytes());
+        if let Some((archive, row, _)) = message.stored.row.filter(|_| !files.is_empty()) {
+            ended.rows.insert((archive, row));
+        }
+        ended.files.extend(files);
+    };
+
+    if let Some(message) = &scope.message {
+        let copies = deleted_copies(state, store, message).await?;
+        size.messages += copies.len() as u64;
+        copies.into_iter().for_each(&mut add);
+    }
+    let deadline = Instant::now() + COUNT_TIMEOUT;
+    if let Some(ErasedAuthor { name, former }) = &scope.author {
+        let count = size.room_messages.insert(0);
+        let visiting = visit_room_messages(state, store, (name, *former), |message| {
+            *count += 1;
+            add(message);
+        });
+        match timeout_at(deadline, visiting).await {
+            Ok(visited) => visited?,
+            Err(_) => size.incomplete = true,
+        }
+    }
+
     let counting = async {
         for (collection, last) in archives {
             let query = Query {
@@ -50,10 +88,35 @@ pub(super) async fn measure_erasure(
             size.messages += store.query(cursor, query).await.ok()?.count?;
         }
         size.waiting += count_expiring(state, store, &targets).await?;
-        Some(())
+
+        let is_counted = |file| {
+            erased.collections.iter().any(|it| upload::is_in(file, *it))
+                || erased
+                    .days
+                    .is_some_and(|it| upload::is_beyond(file, it, now))
+        };
+        let bytes = &mut size.file_bytes;
+        match keys {
+            Some(_) => ended.add_bytes(state, store, is_counted, bytes).await.ok(),
+            None => Some(()),
+        }
     };
-    size.incomplete = timeout(COUNT_TIMEOUT, counting).await != Ok(Some(()));
+    let is_counted = timeout_at(deadline, counting).await == Ok(Some(()));
+
+    let router = state.router();
+    let files = upload::uploads(&router);
+    size.incomplete |= !is_counted;
+    size.deletions_wait =
+        size.file_bytes > 0 && files.bucket().is_some() && files.held_deletions().is_some();
     Ok(size)
+}
+
+/// The files that are erased whatever messages name them.
+struct ErasedFiles {
+    /// The collections of erased users.
+    collections: Vec<Collection>,
+    /// The retention beyond which all files go.
+    days: Option<u32>,
 }
 
 /// The offline messages that these targets would let expire; `None` if the store fails.
@@ -105,19 +168,18 @@ fn queued_days(router: &Router, targets: &BTreeSet<Target>) -> Option<u32> {
             .min(),
         false => shorter.filter(|_| {
             retention::ends_queued(router)
-                .unwrap_or_else(|| router.level() >= xmpp_core::router::Level::COMPLETE_ERASURE)
+                .unwrap_or_else(|| router.level() >= Level::COMPLETE_ERASURE)
         }),
     }
 }
 
-/// All amounts but the archived messages, and the archives to count, each with the time of the last
-/// message that would be erased.
+/// The amounts that the state knows, and what the store must count.
 fn survey(
     router: &Router,
     targets: &BTreeSet<Target>,
     single_rooms: &[String],
     now: u64,
-) -> (ErasureSize, Vec<(Collection, u64)>) {
+) -> (ErasureSize, Ended, ErasedFiles) {
     let mut single_users = Vec::new();
     let mut domains = BTreeSet::new();
     let mut services = BTreeSet::new();
@@ -135,7 +197,7 @@ fn survey(
             Target::Retention(_, days) => archive_days = Some(*days),
             Target::RoomRetention(room, days) => room_days.extend([(room.as_str(), *days)]),
             Target::User(user) => single_users.extend(user.entity()),
-            Target::QueuedMessages | Target::RoomFiles => {}
+            Target::QueuedMessages | Target::RoomFiles | Target::LeftFiles => {}
         }
     }
     let of_tenants = domains.iter().flat_map(|it| router.rooms_ending_with(it));
@@ -151,7 +213,7 @@ fn survey(
     };
 
     let mut size = ErasureSize::default();
-    let mut archives = Vec::new();
+    let mut archives = BTreeMap::new();
     let mut erased_users = Vec::new();
     let mut add_archive = |owner: BareJid<'_>, is_erased: bool| {
         let last = is_erased
@@ -185,20 +247,41 @@ fn survey(
         let named = named.chain(room_days.keys().copied());
         named.filter(|it| router.room(it).is_some()).collect()
     };
+    let mut erased_rooms = BTreeSet::new();
     for jid in rooms.into_iter().filter_map(BareJid::of) {
         let service = router.room_service_at(jid.domain());
         let is_erased = single_rooms.contains(jid.as_str())
             || services.contains(service.map_or_else(|| jid.domain(), |it| &it.domain));
-        size.rooms += u64::from(is_erased);
+        erased_rooms.extend(is_erased.then(|| jid.as_str().to_owned()));
         add_archive(jid, is_erased);
     }
 
-    let files = upload::uploads(router);
-    let with_archive = archive_days.filter(|_| files.follows_archive());
-    let file_days =
-        file_days.or_else(|| with_archive.map(|it| file_retention::following(Some(it))));
+    size.rooms = erased_rooms.len() as u64;
+
+    let mut ended = Ended {
+        archives,
+        rooms: erased_rooms,
+        ..Ended::default()
+    };
+    if archive_days.is_some() && upload::uploads(router).follows_archive() {
+        match router.level() >= Level::REFERENCES {
+            true => ended.aged_before = references::aged_before(router, archive_days, now),
+            false => {
+                file_days = file_days.or_else(|| Some(file_retention::following(archive_days)))
+            }
+        }
+    }
+
+    let collections = erased_users
+        .iter()
+        .filter_map(|it| upload::collection_of(router, *it));
+    let erased = ErasedFiles {
+        collections: collections.collect(),
+        days: file_days,
+    };
     size.file_bytes = upload::erased_bytes(router, erased_users.into_iter(), file_days, now);
-    size.deletions_wait =
-        size.file_bytes > 0 && files.bucket().is_some() && files.held_deletions().is_some();
-    (size, archives)
+    if targets.contains(&Target::LeftFiles) {
+        size.file_bytes += references::left_behind(router).bytes;
+    }
+    (size, ended, erased)
 }

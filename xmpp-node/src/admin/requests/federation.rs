@@ -14,7 +14,7 @@ use xmpp_core::modules::spam_reports;
 use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::{
     AdminError, BlockedDomains, FederationLinks, FederationMember, FederationState,
-    FederationTrial, SpamReport, TrialResult, TrialStep,
+    FederationTrial, SpamReport, TrialResult, TrialStep, Warning,
 };
 use xmpp_node_api::status::FederationStatus;
 use xmpp_node_api::time::Timestamp;
@@ -94,8 +94,9 @@ pub(super) async fn block_domains(
     state: &Writer,
     domains: &[String],
     blocks: bool,
-) -> Result<(), AdminError> {
+) -> Result<Vec<Warning>, AdminError> {
     let mut changes = Vec::new();
+    let mut warnings = Vec::new();
     for typed in domains {
         let domain = remote_domain("domains", typed)?;
         let router = state.router();
@@ -103,11 +104,18 @@ pub(super) async fn block_domains(
             let text = format!("domains: {domain} is a local domain");
             return Err(AdminError::invalid(text).with_fix("remove it from the list"));
         }
+        if blocks && !domain.contains(['.', ':']) {
+            warnings.push(Warning::new(
+                format!("this blocks every server whose name ends with .{domain}, because that is a top-level domain"),
+                "block the whole name of one server instead",
+            ));
+        }
         if federation::settings(&router).blocked.contains(&domain) != blocks {
             changes.push(Change::Block(domain, blocks));
         }
     }
-    commit_federation(state, changes).await
+    commit_federation(state, changes).await?;
+    Ok(warnings)
 }
 
 pub(super) fn blocked_domains(router: &Router) -> BlockedDomains {

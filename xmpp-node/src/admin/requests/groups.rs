@@ -5,8 +5,10 @@ mod effects;
 pub(super) mod sources;
 pub(super) mod warnings;
 
+use super::rooms::privacy::is_open;
 use xmpp_admin::nearest::instead;
 use xmpp_core::jid::Jid;
+use xmpp_core::modules::muc::Affiliation;
 use xmpp_core::modules::shared_roster;
 use xmpp_core::modules::{groups, reach};
 use xmpp_core::router::Router;
@@ -63,12 +65,15 @@ pub(super) fn show_group(
             .rooms
             .iter()
             .filter(|it| groups::unserved(&router, &it.jid, jid));
+        let bans = |room: &&GroupRoom| router.affiliation(&room.jid, jid) == Affiliation::Outcast;
+        let banned = group.rooms.iter().filter(bans);
         GroupMember {
             jid: jid.clone(),
             automatic: own.groups.iter().all(|it| it != name),
             display_name: own.name,
             directory: authority.sets(&router, jid, name),
             sources: authority.shown_sources(&router, jid, name),
+            banned_in: banned.map(|it| it.jid.clone()).collect(),
             missing_rooms: missing.map(|it| it.jid.clone()).collect(),
         }
     };
@@ -120,6 +125,7 @@ fn summary(router: &Router, authority: &Authority<'_>, domain: &str, name: &str)
                 .map(|it| it.settings.name.clone())
                 .unwrap_or_default(),
             unreachable: reach::crosses(router, domain, jid.as_str()),
+            open: is_open(router, jid.as_str()),
         }
     };
     Group {

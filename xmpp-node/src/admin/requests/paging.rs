@@ -17,7 +17,7 @@ pub(super) type Entries<'a, V> = Box<dyn Iterator<Item = (BareJid<'a>, &'a V)> +
 
 /// A search, prepared for comparisons.
 pub(super) struct Filter {
-    text: String,
+    words: Vec<String>,
     domain: Option<String>,
     after: String,
     limit: usize,
@@ -26,7 +26,7 @@ pub(super) struct Filter {
 impl Filter {
     pub(super) fn of(search: &Search) -> Self {
         Self {
-            text: searchable(&search.text),
+            words: search.text.split_whitespace().map(searchable).collect(),
             domain: search.domain.as_deref().map(str::to_lowercase),
             after: search.after.clone().unwrap_or_default(),
             limit: search.limit.unwrap_or(DEFAULT_PAGE) as usize,
@@ -41,15 +41,18 @@ impl Filter {
         }
     }
 
-    /// Whether the address is in the domain, and it or one of the `texts` contains the text.
+    /// Whether the address is in the domain, and it or one of the `texts` contains each word.
     pub(super) fn fits<'a>(
         &self,
-        jid: BareJid<'_>,
-        texts: impl IntoIterator<Item = &'a String>,
+        jid: BareJid<'a>,
+        texts: impl IntoIterator<Item = &'a str>,
     ) -> bool {
-        let contains = |it: &str| self.text.is_empty() || searchable(it).contains(&self.text);
+        let has_words = || {
+            let texts = Vec::from_iter(texts.into_iter().chain([jid.as_str()]).map(searchable));
+            (self.words.iter()).all(|word| texts.iter().any(|it| it.contains(word)))
+        };
         self.domain.as_deref().is_none_or(|it| it == jid.domain())
-            && (contains(jid.as_str()) || texts.into_iter().any(|it| contains(it)))
+            && (self.words.is_empty() || has_words())
     }
 }
 

@@ -136,8 +136,10 @@ async fn room_page(
             Some(default) if default.domain == jid.domain() => jid.local(),
             _ => jid.as_str(),
         };
-        (is_listed(router, jid.domain()) && has_state && filter.fits(jid, [&room.settings.name]))
-            .then(|| shown(router, name, room))
+        (is_listed(router, jid.domain())
+            && has_state
+            && filter.fits(jid, [room.settings.name.as_str()]))
+        .then(|| shown(router, name, room))
     };
     let page = page(
         state,
@@ -195,6 +197,7 @@ pub(super) fn show_room(
     };
     let summary = shown(router, &name, room);
     let archive_days = BareJid::of(&summary.jid).and_then(|it| retention::room_days(router, it));
+    let kept_days = BareJid::of(&summary.jid).and_then(|it| history::kept_days(router, it));
     let erased = BareJid::of(&summary.jid).and_then(|it| history::erased(router, it));
     let groups = groups::of_room(router, &summary.jid).into_iter();
     let groups = groups.filter(|(domain, _)| sees(caller, router, domain));
@@ -210,6 +213,7 @@ pub(super) fn show_room(
         settings,
         creator: router.room_creator(&name).map(str::to_owned),
         archive_days,
+        kept_days,
         erased,
         occupants: occupants.collect(),
         affiliations: room.affiliations.iter().map(affiliation).collect(),

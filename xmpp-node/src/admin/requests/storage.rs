@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use xmpp_base::system;
-use xmpp_core::modules::upload;
+use xmpp_core::modules::{references, upload};
 use xmpp_node_api::admin::{AdminError, FileUsage, Storage};
 
 use super::chat::chat;
@@ -39,6 +39,7 @@ pub(super) async fn storage(node: &Node, state: &Reader) -> Result<Storage, Admi
         unknown_stores: unknown.collect(),
         stores,
         files: (upload.is_some() || files != FileUsage::default()).then_some(files),
+        indexed_percent: references::progress(&router),
         budgets,
         free_bytes: status.disk.and_then(|it| it.free_bytes),
         last_backup,

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use tracing::warn;
+use xmpp_core::modules::references;
 use xmpp_core::modules::store::Command;
 use xmpp_node_api::admin::AdminError;
 use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
@@ -47,6 +48,10 @@ pub(super) async fn accept_store_gap(state: &Writer, store: &Store) -> Result<()
     let new = backend.encode();
     if new != old {
         state.propose(&Command::SetBackend(old, new).into()).await?;
+    }
+    // A message may outlast the rows that tell which files it names.
+    if references::indexed_through(&state.router()).is_some() {
+        state.propose(&references::Command::Restart.into()).await?;
     }
     for database in kept {
         warn!(

@@ -75,7 +75,14 @@ pub(super) async fn put_user(
     }
     if let Some(user) = holder_of(state, &address(&name, domain), &password).await {
         repeat_password(state, user, expected, &sealed).await?;
-        return Ok(Vec::new());
+        // A preview must not become a way to try passwords.
+        let is_told = caller.is_none() && !state.is_trial();
+        return Ok(Vec::from_iter(is_told.then(|| {
+            Warning::new(
+                "this is the present password, so no session ends, and a pending link to reset it stays valid",
+                "to end them, choose another password",
+            )
+        })));
     }
 
     let command = Command::PutUser {
@@ -97,7 +104,7 @@ pub(super) async fn put_user(
 }
 
 /// The user with this address, if this is its password and no directory has a say in it.
-async fn holder_of(state: &Reader, address: &str, password: &Secret) -> Option<Jid> {
+pub(super) async fn holder_of(state: &Reader, address: &str, password: &Secret) -> Option<Jid> {
     let is_local = {
         let router = state.router();
         let account = accounts::account(&router, address)?;

@@ -6,7 +6,9 @@ use axum::routing::get;
 use bytesize::ByteSize;
 use maud::{Html, html};
 use xmpp_admin_pages::page::{card, when};
-use xmpp_node_api::admin::{AdminError, MessagePage, MessageSearch, Secret, TopConsumers, call};
+use xmpp_node_api::admin::{
+    AdminError, MessagePage, MessageSearch, MessageSummary, Secret, TopConsumers, call,
+};
 use xmpp_node_api::time::Timestamp;
 
 use super::form::{Form, Kind, invalid};
@@ -60,8 +62,8 @@ async fn messages(admin: Admin, mut form: Form) -> Page {
     let field = |name, label, hint| form.field(Kind::Name, name, label, hint);
     let fields = html! {
         (field("owner", "User or room", "For a room, enter the full address."))
-        (field("with", "Conversation partner or room nickname", ""))
-        (field("text", "Words in the message", "The text of encrypted messages cannot be searched."))
+        (field("with", "Conversation partner or room nickname", "In a room, the address of an author works too."))
+        (field("text", "Words in the message", "Accents are ignored in the last 20 000 messages. The text of encrypted messages cannot be searched."))
         (field("until", "Sent no later than", "A date or time in UTC, such as 2026-03-01 12:00:00."))
     };
     let main = html! {
@@ -119,7 +121,7 @@ fn results(form: &Form, page: &MessagePage) -> Html {
             when(it.time),
             text(&it.from),
             it.to.as_deref().map(text).unwrap_or_default(),
-            text(&it.text),
+            html! { (text(&it.text)) (files(it)) },
             action,
         ]
     });
@@ -127,5 +129,14 @@ fn results(form: &Form, page: &MessagePage) -> Html {
     html! {
         (action_table(["Time (UTC)", "From", "To", "Text", ACTION], rows, "No message matches."))
         (pager(form, "before", oldest.map(|it| it.id.as_str())))
+    }
+}
+
+/// The list of the files that a message names.
+fn files(message: &MessageSummary) -> Html {
+    html! {
+        @if !message.files.is_empty() {
+            ul { @for file in &message.files { li { "File " strong { (text(&file.name)) } ", " (ByteSize(file.bytes)) } } }
+        }
     }
 }

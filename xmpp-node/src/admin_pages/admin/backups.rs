@@ -39,8 +39,8 @@ async fn show(admin: Admin, mut form: Form) -> Page {
     let status = admin.request(call::Status {}).await?;
     let last = html! {
         @match last_backup(&status, storage(&admin).await?.last_backup) {
-            Some(made) => p { "The last backup was created on " strong { (when(made)) " UTC" } "." },
-            None => p.note { "No reachable member has created a backup." },
+            Some(made) => p { "The last backup was created on " strong { (when(made)) " UTC" } ". Reload this page after a download." },
+            None => p.note { "No reachable member had created a backup when this page was loaded." },
         }
         p.sub { (with_commands("The cluster does not check whether the backup file still exists. To schedule backups, run `xmpp backup` from a timer, or set `spec.backup` on Kubernetes.")) }
     };

@@ -9,8 +9,9 @@ use maud::{Html, html};
 use xmpp_admin_pages::page::csrf;
 use xmpp_node_api::admin::{AdminError, Call, Consequences, ErrorCode, Payload, Request, Response};
 
+use super::advice::advice;
 use super::form::Form;
-use super::parts::{advice, sentence, text, url};
+use super::parts::{sentence, text, url};
 use super::{Admin, Lag, Page, Trouble, managed};
 
 /// The frame of a form.
@@ -111,7 +112,10 @@ impl Admin {
 
     /// Leads to a page that reports the change. A reload of that page does not repeat the change.
     pub(super) fn done(&self, form: &Form, page: &str, report: &str) -> Page {
-        let report = html! { p.done role="status" { (report) } (form.consequences()) };
+        let report = html! {
+            p.done role="status" { (report) @if let Some(amounts) = form.amounts() { " Erased: " (amounts) "." } }
+            (form.consequences())
+        };
         let id = self.site.keep_report(&self.visitor, report);
         Ok(Redirect::to(&url(page, &[("done", &id)])).into_response())
     }

@@ -175,6 +175,8 @@ async fn change(admin: Admin, mut form: Form) -> Page {
 async fn remove(admin: Admin, mut form: Form) -> Page {
     let (DomainStatus { name, .. }, page) = domain(&admin, &mut form).await?;
     let users = !page.users.is_empty();
+    let target = ErasureTarget::Domain { name: name.clone() };
+    admin.announce(&mut form, target.into()).await?;
     let request = |form: &Form| match users && form.trimmed("confirm") != name {
         true => Err(invalid("confirm", "does not match the domain name")),
         false => Ok(Request::RemoveDomain {
@@ -185,9 +187,6 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
     if admin.submit(&mut form, request).await? {
         return admin.done(&form, SECTION, "The domain was removed.");
     }
-    let erased = admin
-        .erased(ErasureTarget::Domain { name: name.clone() }.into())
-        .await?;
     let check = call::CheckDomainRemoval { name: name.clone() };
     let loss = match admin.may_change() {
         true => admin.request(check).await?.warning(),
@@ -200,7 +199,6 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
                 "The domain has " strong { @if page.next.is_some() { "more than " } (count(page.users.len() as u64, "user")) }
                 ". Removing the domain also erases its users and all their data. This cannot be undone."
             }
-            (erased)
             (form.field(Kind::Name, "confirm", "Type the domain name to confirm", ""))
         }
         p.note {

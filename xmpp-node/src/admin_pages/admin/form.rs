@@ -11,6 +11,7 @@
 //! | `shown.<name>` | the first value of a setting, so that only an edit changes it |
 //! | `entered` | the name of a secret that was sent, and that the page does not send back |
 //! | `accepted` | the digest of the consequences that the visitor has accepted |
+//! | `measured` | the digest of the erasure whose amounts the visitor has seen |
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,9 +20,9 @@ use axum::extract::rejection::FormRejection;
 use axum::extract::{FromRequest, Request};
 use axum::http::{Method, StatusCode};
 use maud::{Html, html};
-use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
+use xmpp_node_api::admin::{AdminError, ErasureScope, ErasureSize, ErrorCode, Secret};
 
-use super::parts::{explanation, status};
+use super::parts::{amounts, explanation, status};
 
 /// The checkbox of [`Form::address_field`].
 pub(super) const WHOLE_DOMAIN: &str = "whole_domain";
@@ -34,6 +35,8 @@ pub(super) struct Form {
     /// The digest of the object's identity, if the form has an object.
     identity: Option<String>,
     consequences: Html,
+    /// What the change erases, with the digest of its scope.
+    erasure: Option<(String, ErasureSize)>,
     fault: Option<AdminError>,
     /// Whether a field has shown the fault.
     is_placed: AtomicBool,
@@ -52,6 +55,7 @@ impl<S: Send + Sync> FromRequest<S> for Form {
             values,
             identity: None,
             consequences: Html::default(),
+            erasure: None,
             fault: None,
             is_placed: AtomicBool::new(false),
         })
@@ -109,15 +113,23 @@ impl Form {
         self.edited(name).map(|it| !it.is_empty())
     }
 
-    /// The address in a field. A name without `@` is a user of the first domain, unless the visitor
+    /// The address in a field. A name without `@` is a user of the only domain, unless the visitor
     /// has chosen a whole domain in [`Self::address_field`].
-    pub(super) fn address(&self, name: &str, first_domain: &str) -> Result<String, AdminError> {
+    pub(super) fn address(&self, name: &str, domains: &[String]) -> Result<String, AdminError> {
         let typed = self.trimmed(name);
-        match (typed.contains('@'), self.is_checked(WHOLE_DOMAIN)) {
+        match (typed.contains('@'), self.is_checked(WHOLE_DOMAIN), domains) {
             _ if typed.is_empty() => Err(invalid(name, "must not be empty")),
-            (true, true) => Err(invalid(name, "has an @, so it is not a whole domain")),
-            (false, false) => Ok(format!("{typed}@{first_domain}")),
-            (true, false) | (false, true) => Ok(typed),
+            (true, true, _) => Err(invalid(name, "has an @, so it is not a whole domain")),
+            (false, false, [only]) => Ok(format!("{typed}@{only}")),
+            (false, false, _) => {
+                let choices = domains.iter().take(3).map(|it| format!("{typed}@{it}"));
+                let fix = format!(
+                    "enter an address such as {}",
+                    Vec::from_iter(choices).join(" or ")
+                );
+                Err(invalid(name, "has no domain, and the cluster has several").with_fix(fix))
+            }
+            (true, false, _) | (false, true, _) => Ok(typed),
         }
     }
 
@@ -153,7 +165,8 @@ impl Form {
         self.identity = Some(digest(identity));
     }
 
-    /// Refuses a form that was meant for another object, or that would drop a secret.
+    /// Refuses a form that was meant for another object, that would erase what it has not shown, or
+    /// that would drop a secret.
     pub(super) fn validate(&self) -> Result<(), AdminError> {
         if self
             .given("identity")
@@ -164,11 +177,28 @@ impl Form {
                 .with_fix("check that you still mean it before you send the form again"));
         }
 
+        let is_unseen = |(digest, _): &(String, _)| self.get("measured") != digest;
+        if self.amounts().is_some() && self.erasure.iter().any(is_unseen) {
+            return Err(
+                AdminError::new(ErrorCode::Conflict, "nothing has been erased yet")
+                    .with_fix("check the amount below, and send the form again"),
+            );
+        }
+
         let dropped = self.all("entered").find(|it| self.get(it).is_empty());
         dropped.map_or(Ok(()), |name| {
             Err(invalid(name, "was not kept from your last attempt")
                 .with_fix("enter it again, or send the form once more to leave it empty"))
         })
+    }
+
+    pub(super) fn set_erasure(&mut self, scope: &ErasureScope, size: ErasureSize) {
+        self.erasure = Some((digest(format!("{scope:?}")), size));
+    }
+
+    /// The amounts that the change erases, unless they are none.
+    pub(super) fn amounts(&self) -> Option<String> {
+        amounts(&self.erasure.as_ref()?.1)
     }
 
     pub(super) fn set_consequences(&mut self, list: Html) {
@@ -320,6 +350,10 @@ impl Form {
     /// The consequences. A form that has shown them from the start needs no further click.
     pub(super) fn confirmation(&self) -> Html {
         html! {
+            @if let Some((amounts, (digest, _))) = self.amounts().zip(self.erasure.as_ref()) {
+                p.note id="amounts" { "This permanently erases " strong { (amounts) } "." }
+                input type="hidden" name="measured" value=(digest);
+            }
             (self.consequences)
             @match self.consequences_digest() {
                 None => { @if self.is_sent { (self.hidden("accepted")) } }

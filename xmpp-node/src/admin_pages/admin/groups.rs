@@ -6,7 +6,7 @@ pub(super) mod names;
 use axum::routing::get;
 use maud::{Html, html};
 use xmpp_admin_pages::page::{Mood, badge, card};
-use xmpp_node_api::admin::{Group, GroupDetails, call};
+use xmpp_node_api::admin::{Group, GroupDetails, GroupRoom, call};
 
 use super::form::Form;
 use super::lists::{List, none, search_form};
@@ -36,7 +36,7 @@ async fn list(admin: Admin, form: Form) -> Page {
             html! { a href=(link(&group.name, &group.domain)) { (text(&group.name)) } },
             text(&group.domain),
             html! { (number(group.size + group.left_out)) @if group.everyone { " " span.sub { "all users" } } (fullness(group)) },
-            html! { @for (at, room) in group.rooms.iter().enumerate() { @if at > 0 { ", " } (text(&room.name)) } },
+            html! { @for (at, room) in group.rooms.iter().enumerate() { @if at > 0 { ", " } (text(&room.name)) (openness(room)) } },
         ]
     };
 
@@ -52,6 +52,10 @@ async fn list(admin: Admin, form: Form) -> Page {
         (list.pager)
     };
     Ok(admin.page(SECTION, "Groups", main))
+}
+
+fn openness(room: &GroupRoom) -> Html {
+    html! { @if room.open { " " span.sub { "(" (super::rooms::OPEN) ")" } } }
 }
 
 fn fullness(group: &Group) -> Html {
@@ -95,6 +99,7 @@ async fn show(admin: Admin, mut form: Form) -> Page {
                 @if !it.sources.is_empty() {
                     "Source: " @for (at, source) in it.sources.iter().enumerate() { @if at > 0 { ", " } (source.to_string()) } ". "
                 } @else if it.directory && !it.automatic { "From the directory. " }
+                @for room in &it.banned_in { (badge(Mood::Watch, "banned")) "Cannot enter " (text(room)) ". " }
                 @for room in &it.missing_rooms { "Lacks " (text(room)) ", because a limit was reached. " }
             },
             html! { @if !it.automatic && (!it.is_kept_by_directory() || it.sources.len() > 1) { (take("remove_members", &it.jid)) } },
@@ -102,7 +107,7 @@ async fn show(admin: Admin, mut form: Form) -> Page {
     });
     let rooms = group.rooms.iter().map(|it| {
         [
-            html! { a href=(about("/room", &it.jid)) { (text(&it.jid)) } },
+            html! { a href=(about("/room", &it.jid)) { (text(&it.jid)) } (openness(it)) },
             html! { @if !it.title.is_empty() { (text(&it.title)) } },
             take("remove_rooms", &it.jid),
         ]

@@ -1,43 +1,13 @@
 //! What the pages have in common: links, names, numbers, tables and messages.
 
 use axum::http::StatusCode;
+use bytesize::ByteSize;
 use maud::{Html, html};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use xmpp_admin_pages::page::with_commands;
-use xmpp_doctor::Platform;
-use xmpp_node_api::admin::AdminError;
+use xmpp_node_api::admin::{AdminError, ErasureSize};
 
-/// The beginnings of commands, and the page that does their work.
-const PAGES: [(&str, &[&str]); 7] = [
-    ("the list of invitations", &["user invitation list"]),
-    (
-        "the Users page",
-        &[
-            "user list",
-            "user show",
-            "user rename",
-            "user remove",
-            "user enable",
-            "user password",
-            "user reset-password",
-            "user lock-out",
-        ],
-    ),
-    ("the Groups page", &["group"]),
-    (
-        "the Rooms page",
-        &[
-            "room list",
-            "room show",
-            "room add",
-            "room set",
-            "room remove",
-        ],
-    ),
-    ("the Domains page", &["domain list", "domain add"]),
-    ("the Federation page", &["federation blocked"]),
-    ("the Abuse page", &["abuse top", "abuse find-messages"]),
-];
+use super::advice::advice;
 
 /// A path with a query, in which empty values are left out.
 pub(super) fn url(path: &str, query: &[(&str, &str)]) -> String {
@@ -152,18 +122,9 @@ pub(super) fn explanation(error: &AdminError) -> Html {
     html! { (sentence(message)) @if let Some(fix) = &error.fix { " " (advice(fix)) } }
 }
 
-/// A fix as a sentence. It names a page instead of a command, if one does the same.
-pub(super) fn advice(original: &str) -> Html {
-    let mut fix = original.to_owned();
-    for command in original.split('`').skip(1).step_by(2) {
-        let has = |start: &&str| command.starts_with(&format!("xmpp {start}"));
-        if let Some((page, _)) = PAGES.iter().find(|(_, starts)| starts.iter().any(has)) {
-            fix = fix
-                .replace(&format!("run `{command}`"), &format!("use {page}"))
-                .replace(&format!("`{command}`"), page);
-        }
-    }
-    sentence(&Platform::current().runnable(&fix.replace("? the ", "? The ")))
+/// The amounts of an erasure as a list; `None` if there are none.
+pub(super) fn amounts(size: &ErasureSize) -> Option<String> {
+    size.described(|it| ByteSize(it).to_string())
 }
 
 pub(super) fn sentence(text: &str) -> Html {

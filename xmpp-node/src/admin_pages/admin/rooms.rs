@@ -15,6 +15,8 @@ use super::parts::{ACTION, about, action_table, count, number, table, text, url}
 use super::{Admin, Page, Routes, Trouble};
 
 const SECTION: &str = "/rooms";
+/// How each page describes a room that is neither members-only nor has a password.
+pub(super) const OPEN: &str = "open: everybody can read it";
 
 pub(super) fn routes() -> Routes {
     changes::routes()
@@ -66,6 +68,7 @@ fn kind(room: &Room) -> Html {
             },
         ),
         (room.members_only, "members-only"),
+        (!room.members_only && !room.password, OPEN),
         (room.password, "password-protected"),
         (!room.public, "hidden"),
     ];
@@ -125,8 +128,8 @@ async fn show(admin: Admin, mut form: Form) -> Page {
         h1 { (text(jid)) }
         (admin.report(&form))
         p.lead { "Created " (when(details.room.created)) " UTC; " (kind(&details.room)) }
-        @if let Some(days) = details.archive_days { p.lead { "Messages are kept for " (count(days.into(), "day")) "." } }
-        @if let Some(erased) = details.erased { p.lead { "Erased messages; " (erased.described()) "." } }
+        @if let Some(days) = details.kept_days { p.lead { "Messages are kept for " (count(days.into(), "day")) @if details.archive_days != Some(days) { ", by the cluster's retention" } "." } }
+        @if let Some(erased) = details.erased { p.lead { @if erased.running { "The last erasure is still running." } @else { "In the last erasure of messages, " (erased.described()) "." } } }
         @if !details.groups.is_empty() {
             p.lead {
                 "Groups: "

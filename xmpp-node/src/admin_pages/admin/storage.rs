@@ -58,6 +58,7 @@ async fn show(admin: Admin) -> Page {
     let main = html! {
         h1 { "Storage" }
         @if !is_current { p.note { "This node is not ready, so these figures may be out of date." } }
+        @if let Some(percent) = storage.indexed_percent { p.note { "Earlier messages are being indexed: " (percent) " % are done. Until then, no file is deleted with its messages." } }
         div.columns {
             div { (card("totals", "Users, files and disk", totals(&storage))) (card("stores", "Message and file store", stores)) }
             div { (card("budgets", "Budgets", budgets)) }

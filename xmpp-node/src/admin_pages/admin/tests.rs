@@ -64,7 +64,17 @@ fn an_error_becomes_sentences_without_the_name_of_its_field() {
         (
             "name: room a already exists",
             "to change the room, run `xmpp room set a`",
-            "Room a already exists. To change the room, use the Rooms page.",
+            "Room a already exists. To change the room, use the room's page.",
+        ),
+        (
+            "id: there is no such invitation",
+            "list the invitations with `xmpp user invitation list`",
+            "There is no such invitation. List the invitations on the Invitations page.",
+        ),
+        (
+            "rooms: a is temporary",
+            "choose another room, or run `xmpp room set a --persistent`",
+            "A is temporary. Choose another room, or select &quot;Persistent&quot; in the room's settings.",
         ),
         (
             "name: there is no user an",

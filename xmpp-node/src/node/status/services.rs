@@ -104,5 +104,6 @@ pub(crate) fn shown(router: &Router, target: &Target) -> ErasureTarget {
         }
         Target::QueuedMessages => ErasureTarget::OfflineMessages {},
         Target::RoomFiles => ErasureTarget::RoomFiles {},
+        Target::LeftFiles => ErasureTarget::LeftFiles {},
     }
 }

@@ -55,12 +55,12 @@ struct Files {
     /// Daily upload quota per user. The value `default` means ten times the maximum file size.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     daily_bytes: Option<Setting<u64>>,
-    /// Maximum total size of all files. The value `default` means 4MiB per user (at least 4GiB),
-    /// or unlimited with an S3 bucket.
+    /// Maximum total size of all files. The value `default` follows the members' disks. In
+    /// PostgreSQL it means 4MiB per user (at least 4GiB), and with an S3 bucket no limit.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     total_bytes: Option<Setting<u64>>,
-    /// Number of days to keep uploaded files. The value `default` means as long as archived
-    /// messages, but at least 30 days.
+    /// Number of days to keep uploaded files. The value `default` means as long as a stored
+    /// message names the file. Other files then last as long as archives, but at least 30 days.
     #[arg(long, value_name = "DAYS", value_parser = file_days)]
     file_days: Option<u32>,
     /// Store new files in this S3 bucket.

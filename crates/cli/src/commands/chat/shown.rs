@@ -291,7 +291,10 @@ fn file_retention(upload: &Upload, chat: &Chat) -> String {
     ) {
         (Some(own), _) => format!("for {}", days(own)),
         (None, file_retention::FOREVER) => "as long as messages".to_owned(),
-        (None, following) => format!("for {}, following the archive", days(following)),
+        (None, following) => format!(
+            "as long as messages, and for {} without one",
+            days(following)
+        ),
     }
 }
 

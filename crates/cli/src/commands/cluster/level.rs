@@ -2,6 +2,7 @@
 //! what keeps the next level from coming into force.
 
 use std::fmt::Write as _;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use clap::Subcommand;
@@ -10,7 +11,6 @@ use xmpp_admin::connection::AdminClient;
 use xmpp_admin::progress::say;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::status::{BuildStatus, LevelStatus, NodeStatus};
-use xmpp_rules::Level;
 
 use crate::managed;
 use crate::{Answer, Failure, Output, done, prompt};
@@ -33,7 +33,7 @@ struct Levels<'a> {
     members: Vec<Member<'a>>,
     /// The defaults that change when the level rises to the highest that the node supports.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
-    effects: &'static [&'static str],
+    effects: Vec<&'static str>,
 }
 
 #[derive(Debug, Serialize)]
@@ -60,10 +60,7 @@ impl<'a> Levels<'a> {
         members.sort_by_key(|member| member.name);
 
         let rise = level.current + 1..=level.supported;
-        let effects = match rise.contains(&EFFECTS_LEVEL.0) {
-            true => EFFECTS,
-            false => &[],
-        };
+        let effects = effects_of(rise).map(|(_, it)| it).collect();
         Self {
             level,
             members,
@@ -113,12 +110,14 @@ impl<'a> Levels<'a> {
                 blocked.join("; ")
             ),
         };
-        text + &self.effects_text()
+        text + &self.effects_text(self.level.supported)
     }
 
-    fn effects_text(&self) -> String {
-        let line = |it: &&str| format!("Effect: from level {}, {it}\n", EFFECTS_LEVEL);
-        self.effects.iter().map(line).collect()
+    fn effects_text(&self, to: u16) -> String {
+        let effects = effects_of(self.level.current + 1..=to);
+        effects
+            .map(|(level, it)| format!("Effect: from level {level}, {it}\n"))
+            .collect()
     }
 }
 
@@ -167,9 +166,7 @@ pub(super) async fn raise(
             ),
         ));
     }
-    if to >= EFFECTS_LEVEL.0 {
-        say(levels.effects_text());
-    }
+    say(levels.effects_text(to));
     if !yes {
         let warning = format!(
             "raising the feature level to {to} cannot be undone, and prevents a downgrade to releases that do not support it"
@@ -180,10 +177,19 @@ pub(super) async fn raise(
     done(client, output, &Request::RaiseLevel { to }, &text).await
 }
 
-/// The level that changes defaults for existing clusters.
-const EFFECTS_LEVEL: Level = Level(10);
-/// What changes at [`EFFECTS_LEVEL`].
-const EFFECTS: &[&str] = &[
+/// What these levels change for an existing cluster.
+fn effects_of(levels: RangeInclusive<u16>) -> impl Iterator<Item = (u16, &'static str)> {
+    let all = [(10, EFFECTS_OF_10), (11, EFFECTS_OF_11)].into_iter();
+    all.filter(move |(level, _)| levels.contains(level))
+        .flat_map(|(level, effects)| effects.iter().map(move |it| (level, *it)))
+}
+
+const EFFECTS_OF_11: &[&str] = &[
+    "a file stays while any stored message names it; files that none names are erased after 7 days, unless they may be encrypted (see `xmpp erasure files`)",
+    "without a total quota of your own, files can take four fifths of the space that each member has for its store",
+    "a room that is open until it gets a member becomes private when its owner adds one in an app",
+];
+const EFFECTS_OF_10: &[&str] = &[
     "all applications create private rooms, and post for a user only where that user may speak (undo: `xmpp app set NAME --private-rooms=false`)",
     "members-only rooms of users are persistent, and keep their history",
     "open rooms with members or groups stay open; the doctor lists them, and `xmpp room close` makes them private",

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
 use xmpp_admin::connection::AdminClient;
+use xmpp_migrate::RecordKind;
 use xmpp_migrate::{DomainKind, Label, Names, Notes, Remark, Source};
 use xmpp_node_api::admin::merge::Merge;
 use xmpp_node_api::admin::transfer::{
@@ -20,7 +21,7 @@ use xmpp_rules::limits::LOWEST_ROOM_LIMIT;
 use xmpp_rules::limits::MAX_GROUP_MEMBERS;
 
 use super::renames::Spellings;
-use super::report::{Totals, kind_of};
+use super::report::Totals;
 use super::skipped::Skipped;
 use super::{pubsub, wording};
 use crate::Failure;
@@ -104,7 +105,7 @@ pub(super) async fn send(
         let count = rights
             .iter()
             .chain(&content)
-            .map(|it| kind_of(&it.data).1)
+            .map(|it| RecordKind::of(&it.data).1)
             .sum();
         if let Some(shared) = job.merge.as_ref().filter(|_| !rights.is_empty()) {
             let owners = rights.iter().map(|it| &it.owner);
@@ -262,7 +263,7 @@ impl Maker {
         }
         let size = size_of_json(&record);
         if size > MAX_IMPORT_BYTES / 2 {
-            let (kind, count) = kind_of(&record.data);
+            let (kind, count) = RecordKind::of(&record.data);
             let label = Label::from(kind).with_reason(Remark::TooLarge);
             (0..count).for_each(|_| left_out.add(label.clone(), &record.owner));
             self.batch.incomplete.insert(record.owner);
@@ -390,7 +391,7 @@ fn add(totals: &mut Totals, records: &[Record], answer: Imported) {
         let Some(record) = records.get(left_out.record) else {
             continue;
         };
-        let (kind, count) = kind_of(&record.data);
+        let (kind, count) = RecordKind::of(&record.data);
         // Some reasons concern a part of the record, whose size is not known.
         let is_part = left_out.item.is_some() || wire_text::import::is_partial(&left_out.reason);
         let label = Label::from(kind).with_reason(wording::label(&left_out.reason));

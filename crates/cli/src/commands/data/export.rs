@@ -11,12 +11,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use clap::{Args, ValueEnum};
 use xmpp_admin::connection::{AdminClient, ClientError};
+use xmpp_migrate::RecordKind;
 use xmpp_migrate::Scratch;
 use xmpp_migrate::{Notes, Restrictions, Writer};
 use xmpp_node_api::admin::{ErrorCode, MAX_PAGE, Search, call};
 use xmpp_rules::pubsub;
 
-use super::report::{Found, kind_of, section};
+use super::report::{Found, section};
 use super::{call, person, restrictions, unexported, with_progress};
 use crate::{Answer, Failure, Output};
 
@@ -297,7 +298,7 @@ impl Export<'_> {
             for record in page.records {
                 self.found.count(&record.data);
                 self.done
-                    .fetch_add(kind_of(&record.data).1, Ordering::Relaxed);
+                    .fetch_add(RecordKind::of(&record.data).1, Ordering::Relaxed);
                 let out = match (&mut self.target, &mut own) {
                     (Target::Document(out), _) | (_, Some(out)) => out,
                     (Target::Folder(folder), own @ None) => {

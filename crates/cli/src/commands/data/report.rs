@@ -12,27 +12,6 @@ use super::access::DOUBT;
 use super::other_servers::OtherServers;
 use crate::terminal::inline;
 
-/// The kind and the number of the entries in a record.
-pub(super) fn kind_of(data: &RecordData) -> (RecordKind, u64) {
-    let (kind, count) = match data {
-        RecordData::User(_) => (RecordKind::Users, 1),
-        RecordData::Room(_) => (RecordKind::Rooms, 1),
-        RecordData::Contacts(it) => (RecordKind::Contacts, it.len()),
-        RecordData::Blocked(it) => (RecordKind::Blocked, it.len()),
-        RecordData::Private(_) => (RecordKind::PrivateXml, 1),
-        RecordData::Vcard(_) => (RecordKind::Vcards, 1),
-        RecordData::Node(it) if it.roles.is_some() => (RecordKind::PubsubNodes, 1),
-        RecordData::Node(it) if it.items.iter().any(|it| it.publisher.is_some()) => {
-            (RecordKind::PubsubItems, it.items.len())
-        }
-        RecordData::Node(it) => (RecordKind::PepItems, it.items.len()),
-        RecordData::Waiting(it) => (RecordKind::OfflineMessages, it.len()),
-        RecordData::ArchivePreferences(_) => (RecordKind::ArchivePreferences, 1),
-        RecordData::Archive(it) => (RecordKind::ArchivedMessages, it.len()),
-    };
-    (kind, count as u64)
-}
-
 /// The most names of one kind of change in the text. JSON has more.
 pub(super) const MAX_SHOWN_CHANGES: usize = 20;
 
@@ -42,7 +21,7 @@ pub(super) struct Found(pub(super) BTreeMap<Label, u64>);
 
 impl Found {
     pub(super) fn count(&mut self, data: &RecordData) {
-        let (kind, count) = kind_of(data);
+        let (kind, count) = RecordKind::of(data);
         *self.0.entry(kind.into()).or_default() += count;
     }
 

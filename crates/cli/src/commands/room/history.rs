@@ -5,13 +5,12 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 use xmpp_admin::connection::AdminClient;
-use xmpp_admin::progress::say;
 use xmpp_node_api::admin::{ErasureSize, ErasureTarget, Request, RoomErasure, call};
 use xmpp_rules::Level;
 
 use crate::commands::data::{call, with_progress};
-use crate::confirm::{Erasure, InScripts};
-use crate::{Answer, Failure, Output, level};
+use crate::confirm::{Erasure, InScripts, note_erased};
+use crate::{Answer, Failure, Output, access, level};
 
 /// Fails if the retention would be refused. It is set last, after the room was added or changed.
 pub(super) async fn check_retention(
@@ -61,16 +60,7 @@ pub(super) async fn set_retention(
     let Some(wanted) = wanted else {
         return Ok(());
     };
-    let own = wanted.days;
-    client.request(wanted).await?;
-
-    let of_cluster = client.request(call::ShowChat {}).await?.archive_days;
-    if let Some(days) = of_cluster.filter(|days| own.is_none_or(|own| own > *days)) {
-        let erased = ErasureTarget::Archive { days }.described();
-        say(format_args!(
-            "Warning: the cluster's retention still erases {erased}, also in this room\n"
-        ));
-    }
+    access::change(client, &wanted.into()).await?;
     Ok(())
 }
 
@@ -82,7 +72,7 @@ pub(super) async fn clear(
 ) -> Result<Answer, Failure> {
     let erasure = Erasure {
         warning: format!(
-            "The room {name} will lose its history, and the files that its messages have shared and no other room links to"
+            "The room {name} will lose its history, and the files that no other message names"
         ),
         targets: &[],
         rooms: std::slice::from_ref(&name),
@@ -95,7 +85,10 @@ pub(super) async fn clear(
         incomplete: size.incomplete || size.messages == 0,
         ..size
     };
-    erasure.confirm_part(client, yes, messages).await?;
+    let size = erasure.ask(client, yes, messages).await?;
+    size.filter(|it| it.messages > 0)
+        .into_iter()
+        .for_each(note_erased);
 
     let response = client
         .call(&Request::ClearRoom { name: name.clone() })
@@ -121,7 +114,7 @@ async fn await_files(
 ) -> Result<RoomErasure, Failure> {
     const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-    let searched = AtomicU64::new(0);
+    let deleted = AtomicU64::new(0);
     let request = call::ShowRoom {
         name: name.to_owned(),
     };
@@ -131,10 +124,10 @@ async fn await_files(
             if !erased.running {
                 return Ok(erased);
             }
-            searched.store(erased.searched, Ordering::Relaxed);
+            deleted.store(erased.deleted_files, Ordering::Relaxed);
             sleep(POLL_INTERVAL).await;
         }
     };
-    let line = |it| format!("Deleting files: {it} messages searched");
-    with_progress(output, &searched, line, steps).await
+    let line = |it| format!("Deleting files: {it}");
+    with_progress(output, &deleted, line, steps).await
 }

@@ -143,6 +143,7 @@ mod tests {
                 ..RoomSettings::default()
             },
             archive_days: None,
+            kept_days: None,
             erased: None,
             occupants: vec![Occupant {
                 nick: "ann".to_owned(),

@@ -9,7 +9,7 @@ use xmpp_rules::Level;
 
 use super::{details, holdings};
 use crate::commands::data::find_user;
-use crate::confirm::{Erasure, InScripts, is_interactive};
+use crate::confirm::{Erasure, InScripts, is_interactive, note_erased};
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output, done, managed};
 
@@ -20,10 +20,13 @@ pub(super) async fn remove(
     (erases_messages, former): (bool, Option<u32>),
     yes: bool,
 ) -> Result<Answer, Failure> {
+    let mut with_messages = None;
     if erases_messages {
-        messages::confirm(client, &name, yes).await?;
-        if former.is_some() || find_user(client, &name).await?.is_none() {
-            return messages::erase_of_former(client, output, &name, former.unwrap_or(1)).await;
+        let is_removed = former.is_some() || find_user(client, &name).await?.is_none();
+        let former = is_removed.then(|| former.unwrap_or(1));
+        with_messages = messages::confirm(client, &name, former, yes).await?;
+        if let Some(former) = former {
+            return messages::erase_of_former(client, output, &name, former).await;
         }
     }
 
@@ -44,6 +47,7 @@ pub(super) async fn remove(
         in_scripts: InScripts::Proceeds,
     };
     erasure.confirm(client, yes).await?;
+    with_messages.into_iter().for_each(note_erased);
 
     // The removal itself reports an unknown user, and also works with nodes that cannot show one.
     let user = details(client, &name).await.unwrap_or_default();

@@ -16,7 +16,7 @@ use crate::modules::store::{self, Collection, Data, Query, Row, RowId};
 use crate::ns;
 use crate::router::{Effects, Router};
 use crate::stanza::{Kind, RoutedStanza, stanza_id};
-use crate::tag::{Child, parsed};
+use crate::tag::{Child, end_of_tag, parsed};
 use crate::xml::{Xml, element};
 
 /// Where a message is, and what its tombstone keeps.
@@ -141,6 +141,24 @@ impl FoundMessage {
             Self::read(id, &row, None).filter(|_| query.matches(&row))
         });
         found.collect()
+    }
+
+    /// Whether the subject or a message in the history of a room fits. It gets their texts.
+    pub fn any_in_history(
+        router: &Router,
+        room: BareJid<'_>,
+        fits: impl Fn(&[u8]) -> bool,
+    ) -> bool {
+        history(router, room).any(|(_, stanza)| fits(&stanza.bytes))
+    }
+
+    /// The message with another recipient.
+    pub fn sent_to(mut self, to: &str) -> Option<Self> {
+        let tag_len = u32::try_from(end_of_tag(&self.stanza.0)?).ok()?;
+        let stanza = RoutedStanza::restored(Kind::Message, tag_len, self.stanza.0.to_vec());
+        self.stanza = Data(stanza.with(Some(to), "").bytes);
+        self.stored.to = Some(to.to_owned());
+        Some(self)
     }
 
     /// What stands in a query for the message with this id.

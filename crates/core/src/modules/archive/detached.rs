@@ -1,5 +1,4 @@
-//! The archives of cleared rooms, while the leader still searches them for files. Nobody else reads
-//! them.
+//! The archives of cleared rooms, below level 11, until the leader erases them. Nobody reads them.
 
 use serde::{Deserialize, Serialize};
 

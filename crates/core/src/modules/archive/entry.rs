@@ -12,7 +12,7 @@ use super::{
 };
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Envelope, Fact, Message, MessageId, Outcome};
+use crate::module::{Envelope, Event, Fact, Message, MessageId, Outcome};
 use crate::modules::muc;
 use crate::modules::store::{self, Change, Collection, Content, Data, Row};
 use crate::ns;
@@ -157,7 +157,8 @@ pub(super) fn keep_received(cx: &mut Effects<'_>, message: Message<'_>, id: Mess
         let occupant = stanza.to().filter(|it| cx.is_at_service(it));
         let copy = occupant.map(|_| stanza.with(Some(to.as_str()), ""));
         let from = stanza.from().unwrap_or_default();
-        return id.keep(cx, &from, copy.as_ref().unwrap_or(stanza), &Xml::default());
+        id.keep(cx, &from, copy.as_ref().unwrap_or(stanza), &Xml::default());
+        return cx.emit(Event::Archived(&from, stanza));
     };
     // Clients need the real JID for OMEMO (XEP-0313, 6.1.2).
     let room = muc::find_room(cx, to).filter(|it| it.settings.shows_addresses);
@@ -172,6 +173,7 @@ pub(super) fn keep_received(cx: &mut Effects<'_>, message: Message<'_>, id: Mess
     });
     let sender = sender.unwrap_or_default();
     id.keep(cx, &format!("{to}/{nick}"), stanza, &sender);
+    cx.emit(Event::Archived(jid.as_str(), stanza));
 }
 
 /// The element with the id under which the message that is being applied was archived for its
@@ -268,6 +270,7 @@ pub(super) fn keep_sent(
         Ok(entry) => entry?.keep(cx, &to, message, &Xml::default()),
         Err(condition) => return Some(rejection(cx, condition)),
     }
+    cx.emit(Event::Archived(client.as_str(), message));
     None
 }
 

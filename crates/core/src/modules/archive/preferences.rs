@@ -79,6 +79,12 @@ impl Preferences {
     }
 }
 
+/// Whether a user's preferences exclude no conversation.
+pub(super) fn keeps_all(router: &Router, user: BareJid<'_>) -> bool {
+    of(router, user)
+        .is_none_or(|it| it.default == Rule::Always && !it.exceptions.values().any(|it| *it == 0))
+}
+
 /// Answers a request that reads or replaces the preferences.
 pub(super) fn serve(
     cx: &mut Effects<'_>,

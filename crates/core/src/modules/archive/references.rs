@@ -1,5 +1,7 @@
 //! Reads the ids of a message, and those by which it refers to other messages. Has no side effects.
 
+use crate::modules::muc;
+use crate::modules::store::Row;
 use crate::ns;
 use crate::tag::{Child, parsed};
 
@@ -52,6 +54,12 @@ impl References {
             all.origin_id.clone_from(&all.id);
         }
         all
+    }
+
+    /// Whether an occupant has written the message in this row, and nothing tells who that was.
+    pub fn lacks_author(&self, row: &Row) -> bool {
+        let has_own_id = (self.occupant_id.as_deref()).is_some_and(muc::is_own_occupant_id);
+        row.peer.contains('/') && self.real_jid.is_none() && !has_own_id
     }
 
     /// The first element of each kind counts.

@@ -173,6 +173,7 @@ fn summand(target: &Target, Period { since, due }: Period) -> u64 {
         Target::RoomRetention(room, days) => (8, checksum(&(room.as_str(), days))),
         Target::QueuedMessages => (9, 0),
         Target::RoomFiles => (10, 0),
+        Target::LeftFiles => (11, 0),
     };
     checksum_numbers([kind, name, since, due])
 }

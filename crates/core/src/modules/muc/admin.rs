@@ -5,7 +5,9 @@
 
 use std::collections::BTreeMap;
 
+use super::affiliation_of;
 use super::broadcast::broadcast_occupant;
+use super::defaults::close_for_member;
 use super::departures::{Departure, remove_occupants};
 use super::extension::send_to_each;
 use super::guards::{domains_of, guard_changes};
@@ -136,6 +138,8 @@ pub(super) fn handle_admin_set(
     guard_changes(cx, request, &changes)?;
     let nicks = nicks_to_reserve(cx, request, &changes, &items)?;
     let actor = request.own_nick(cx).unwrap_or_default().to_owned();
+    let is_new_member = |it: &Change| matches!(it, Change::Affiliation(address, Affiliation::Member) if affiliation_of(cx, request.room, address) < Affiliation::Member);
+    let adds_member = changes.iter().any(is_new_member);
     for (change, item) in changes.into_iter().zip(items) {
         let reason = item.text_of("reason").unwrap_or_default();
         let why = (actor.as_str(), reason.as_str());
@@ -155,6 +159,9 @@ pub(super) fn handle_admin_set(
             }
         }
     });
+    if adds_member {
+        close_for_member(cx, request.room, &actor);
+    }
     Ok(Outcome::Result(Xml::default()))
 }
 

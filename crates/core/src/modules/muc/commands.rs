@@ -450,7 +450,7 @@ pub(crate) fn destroy(cx: &mut Effects<'_>, named: &str) -> Result<(), Configure
     retire_room(cx, named)
 }
 
-/// Destroys a room, and leaves its files. An import can bring it back.
+/// Destroys a room, without keeping an import from bringing it back.
 pub(crate) fn retire_room(cx: &mut Effects<'_>, named: &str) -> Result<(), ConfigureError> {
     let jid = cx.state(THIS).jid_named(named);
     let room = jid

@@ -3,7 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Affiliation, Room, THIS, change_room, find_room, shares};
+use super::owner::configure_room;
+use super::{Affiliation, Room, RoomSettings, THIS, change_room, find_room, shares};
 use crate::jid::{BareJid, Jid};
 use crate::module::Fact;
 use crate::router::{Effects, Level, Party, Router};
@@ -74,6 +75,25 @@ pub(super) fn note_form_of_owner(cx: &mut Effects<'_>, room: BareJid<'_>) {
     if find_room(cx, room).is_some_and(Room::is_undecided) {
         set_open_intent(cx, room, OpenIntent::Unknown);
     }
+}
+
+/// An owner or admin has given a room a member. If that is undecided, it becomes private, as it
+/// does for an administrator.
+pub(super) fn close_for_member(cx: &mut Effects<'_>, name: BareJid<'_>, actor: &str) {
+    let undecided = find_room(cx, name).filter(|it| it.is_undecided());
+    let Some(room) = undecided.filter(|_| cx.level() >= Level::MEMBERS_FROM_APPS) else {
+        return;
+    };
+
+    let old = room.settings.clone();
+    let new = RoomSettings {
+        members_only: true,
+        public: false,
+        shows_addresses: true,
+        open_invitations: false,
+        ..old.clone()
+    };
+    configure_room(cx, name, &old, new, actor);
 }
 
 /// Whether a room becomes persistent when it becomes members-only. Guests cannot have such rooms,

@@ -6,8 +6,6 @@
 //! `room_fields` and `describe`. Messages pass the `message_` hooks, and unknown requests go to
 //! `room_iq`.
 
-use std::collections::BTreeSet;
-
 use serde::{Deserialize, Serialize};
 
 use super::broadcast::{broadcast_each, broadcast_occupant, send_final_to_all};
@@ -363,9 +361,4 @@ fn is_before(router: &Router, time: u64) -> impl Fn(&HistoryEntry, BareJid<'_>) 
         Some(row) => row.time < time,
         None => said.stamp < store::time_of_day_at(level, time),
     }
-}
-
-/// The rooms in which a user has an affiliation.
-pub(in crate::modules) fn affiliated_rooms(router: &Router, user: BareJid<'_>) -> BTreeSet<Jid> {
-    router.state(THIS).affiliated_with(user.as_str())
 }

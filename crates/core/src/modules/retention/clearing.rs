@@ -1,8 +1,7 @@
 //! Clears a room, and counts what clearing and retention have done with its files.
 //!
-//! Only the rows tell which files belong to the messages. So the archive is first
-//! [detached](archive::detach_room), which makes it unreadable. The leader then reads it page by
-//! page, and it is erased after the last one. That position is replicated.
+//! Below [`Level::REFERENCES`], the archive is first [detached](archive::detach_room), which makes
+//! it unreadable, and a command of the leader then erases it.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,10 +9,10 @@ use super::THIS;
 use crate::jid::BareJid;
 use crate::module::Event;
 use crate::modules::retraction::{self, LinkedFiles};
-use crate::modules::store::RowId;
-use crate::modules::{archive, incarnation, muc, upload};
+use crate::modules::store::{self, RowId};
+use crate::modules::{archive, incarnation, muc, references, upload};
 use crate::router::{
-    ChecksumHasher, ChecksumInput, ConfigureError, Effects, Level, Router, checksum,
+    Added, ChecksumHasher, ChecksumInput, ConfigureError, Effects, Level, Router, checksum,
     checksum_numbers,
 };
 
@@ -28,6 +27,8 @@ pub struct Erased {
     pub deleted_files: u64,
     /// The number of links whose files were not.
     pub kept_files: u64,
+    /// The number of the cleared archive, and that of the record which has erased it.
+    archive: Added<{ Level::REFERENCES.0 }, (u64, u64)>,
 }
 
 impl ChecksumInput for Erased {
@@ -36,7 +37,7 @@ impl ChecksumInput for Erased {
             self.cleared_at.unwrap_or(0),
             self.searched,
             self.deleted_files,
-            self.kept_files,
+            self.kept_files ^ self.archive.1.rotate_left(32),
         ]));
     }
 }
@@ -50,6 +51,7 @@ pub fn erased(router: &Router, room: BareJid<'_>) -> Option<Erased> {
 pub fn is_erasing(router: &Router, room: BareJid<'_>) -> bool {
     archive::detached(router).any(|(_, it)| it.room.as_str() == room.as_str())
         || retraction::has_pending_files(router, room)
+        || erased(router, room).is_some_and(|it| !references::is_settled(router, it.archive.1))
 }
 
 /// Until when the messages of a room were erased, by clearing or with an earlier room of its name.
@@ -68,7 +70,8 @@ pub fn removed_at(router: &Router, room: BareJid<'_>) -> Option<u64> {
 /// Erases all messages of a room, without telling anybody.
 pub(super) fn erase_messages(cx: &mut Effects<'_>, room: BareJid<'_>) {
     let is_complete = cx.level() >= Level::COMPLETE_ERASURE;
-    match is_complete && upload::uploads(cx).keys().is_some() {
+    let collection = archive::transfer::collection(cx, room);
+    match is_complete && cx.level() < Level::REFERENCES && upload::uploads(cx).keys().is_some() {
         true => archive::detach_room(cx, room),
         false => archive::erase_room(cx, room),
     }
@@ -76,13 +79,14 @@ pub(super) fn erase_messages(cx: &mut Effects<'_>, room: BareJid<'_>) {
     incarnation::request_scrubbing(cx);
 
     if is_complete {
-        let cleared_at = Some(cx.now());
-        change(cx, room, |it| {
-            *it = Erased {
-                cleared_at,
-                ..Erased::default()
-            }
-        });
+        let mut counts = Erased {
+            cleared_at: Some(cx.now()),
+            ..Erased::default()
+        };
+        if let Some((archive, of)) = counts.archive.get_mut(cx.level()).zip(collection) {
+            *archive = (of.number, store::journal(cx).last());
+        }
+        change(cx, room, |it| *it = counts);
         retraction::remove_queued_before(cx, room, u64::MAX);
     }
 }
@@ -99,16 +103,19 @@ pub(super) fn begin(cx: &mut Effects<'_>, room: BareJid<'_>) {
     }
 }
 
-/// A page of a detached archive that the leader has read.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// A page of a detached archive.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Searched {
-    pub(super) collection: u64,
+    /// The number of the archive.
+    pub collection: u64,
     /// The row that precedes the page.
-    pub(super) after: Option<RowId>,
+    pub after: Option<RowId>,
     /// The page's last row, unless the archive ends there.
-    pub(super) next: Option<RowId>,
-    pub(super) rows: u64,
-    pub(super) files: LinkedFiles,
+    pub next: Option<RowId>,
+    /// The number of its rows.
+    pub rows: u64,
+    /// The files to which they link.
+    pub files: LinkedFiles,
 }
 
 pub(super) fn advance(cx: &mut Effects<'_>, page: Searched) -> Result<(), ConfigureError> {
@@ -124,6 +131,31 @@ pub(super) fn advance(cx: &mut Effects<'_>, page: Searched) -> Result<(), Config
         incarnation::request_scrubbing(cx);
     }
     Ok(())
+}
+
+/// Counts files for the room that has or had this archive.
+pub(super) fn count_files(cx: &mut Effects<'_>, archive: u64, deleted: u64, kept: u64) {
+    let state = cx.state(THIS);
+    let cleared = state
+        .erased
+        .iter()
+        .filter(|(_, it)| it.archive.0 == archive);
+    let has_it = |room: &BareJid<'_>| {
+        archive::transfer::collection(cx, *room).is_some_and(|it| it.number == archive)
+    };
+    let limited = state.rooms.iter().filter_map(|(room, _)| BareJid::of(room));
+    let cleared = cleared.filter_map(|(room, _)| BareJid::of(room));
+
+    let room = cleared
+        .chain(limited.filter(has_it))
+        .next()
+        .map(BareJid::to_jid);
+    if let Some(room) = room.as_ref().and_then(|it| it.entity()) {
+        change(cx, room, |it| {
+            it.deleted_files += deleted;
+            it.kept_files += kept;
+        });
+    }
 }
 
 /// Changes the counts of what was erased in a room. That has no effect after the room has ended.

@@ -1,15 +1,15 @@
-//! Finds what has expired in rooms and queues, and the files of cleared rooms. The leader runs the
-//! queries. Has no side effects.
+//! Finds what has expired in rooms and queues, and the archives of cleared rooms. The leader runs
+//! the queries. Has no side effects.
 //!
 //! Bound: a command has the rows of one page.
 
 use super::{Command, Searched, THIS, first_of_room, first_queued};
 use crate::jid::{BareJid, Jid};
 use crate::modules::offline::{self, Backlog};
-use crate::modules::retraction::{self, LinkedFiles};
+use crate::modules::retraction;
 use crate::modules::store::{Collection, Page, Query, Row, RowId};
 use crate::modules::{archive, clock, muc};
-use crate::router::{Level, Router};
+use crate::router::Router;
 
 /// Changes when another sweep is due: each hour, and with the settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -76,10 +76,7 @@ impl Sweep {
                 limit: QUEUED_ROWS,
                 ..router.user(user.as_str())?.offline_backlog().query()?
             }),
-            Self::Cleared(collection) => Some(Query {
-                after: searched_up_to(router, *collection)?.into_iter().collect(),
-                ..Query::of(*collection)
-            }),
+            Self::Cleared(_) => None,
         }
     }
 
@@ -90,15 +87,7 @@ impl Sweep {
             Self::Room(jid) => {
                 let room = jid.entity()?;
                 let first = first_of_room(router, room)?;
-                let (files, count) = match router.level() >= Level::COMPLETE_ERASURE {
-                    true => LinkedFiles::of(router, &page.rows),
-                    false => (LinkedFiles::default(), page.rows.len()),
-                };
-                let rows: Vec<_> = page.rows[..count].iter().map(|it| it.id).collect();
-                if files.count() > 0 {
-                    return Some(Command::ExpireRoomWithFiles(jid.clone(), rows, files));
-                }
-
+                let rows: Vec<_> = page.rows.iter().map(|it| it.id).collect();
                 let has_expired = !rows.is_empty()
                     || muc::has_history_before(router, room, first)
                     || retraction::has_queued_before(router, room, first);
@@ -118,18 +107,11 @@ impl Sweep {
                     || retraction::has_queued_before(router, user, first);
                 has_expired.then(|| Command::ExpireQueued(jid.clone(), cursor, heads))
             }
-            Self::Cleared(collection) => {
-                let (files, count) = LinkedFiles::of(router, &page.rows);
-                let has_more = !page.is_complete || count < page.rows.len();
-                let last = page.rows[..count].last().filter(|_| has_more);
-                Some(Command::AdvanceClearing(Searched {
-                    collection: collection.number,
-                    after: searched_up_to(router, *collection)?,
-                    next: last.map(|it| it.id),
-                    rows: count as u64,
-                    files,
-                }))
-            }
+            Self::Cleared(collection) => Some(Command::AdvanceClearing(Searched {
+                collection: collection.number,
+                after: searched_up_to(router, *collection)?,
+                ..Searched::default()
+            })),
         }
     }
 

@@ -1,7 +1,5 @@
-//! What clearing and retention share with the removal of one message: queued copies, and files.
-//!
-//! Bound: the leader proposes up to [`MAX_FILES`] files, and only while fewer are pending. So most
-//! of the space for pending retractions stays with the users.
+//! What clearing and retention share with the removal of one message: queued copies, and in logs
+//! from below [`Level::REFERENCES`], files.
 
 use std::collections::BTreeSet;
 
@@ -15,12 +13,10 @@ use super::{Pending, THIS, copies, files};
 use crate::jid::BareJid;
 use crate::module::Event;
 use crate::modules::muc;
-use crate::modules::store::{self, Row};
+use crate::modules::store;
 use crate::modules::upload::FileId;
 use crate::router::{Added, Effects, Item, Level, Router, SessionId};
-use crate::tag::parsed;
 
-const MAX_FILES: usize = 256;
 /// Stands for the sweep as the sender of a pending retraction.
 const SWEEP: u64 = 0;
 
@@ -34,37 +30,6 @@ pub struct LinkedFiles {
 }
 
 impl LinkedFiles {
-    /// The files to which the first rows link, and the number of these rows.
-    pub(in crate::modules) fn of(router: &Router, rows: &[Row]) -> (Self, usize) {
-        let mut all = Self::default();
-        for (count, row) in rows.iter().enumerate() {
-            if all.candidates.len() >= MAX_FILES {
-                return (all, count);
-            }
-            all.add(router, row);
-        }
-        (all, rows.len())
-    }
-
-    fn add(&mut self, router: &Router, row: &Row) -> Option<()> {
-        let keys = files::keys(router)?;
-        let text = str::from_utf8(&row.data.0).ok();
-        let message = parsed(text.filter(|it| it.contains("/upload"))?)?;
-        let author = Author::of_stored(router, &message, &row.peer)?;
-        let linked = keys.linked_files(&message).len();
-
-        let candidate = Candidate {
-            message,
-            id: None,
-            time: row.id.time,
-        };
-        let own = files::of(router.level(), Some(keys), &candidate);
-        self.others += (linked - own.len()) as u64;
-        self.candidates
-            .extend(own.into_iter().map(|it| (author.clone(), it)));
-        Some(())
-    }
-
     /// The number of all links.
     pub(in crate::modules) const fn count(&self) -> u64 {
         self.candidates.len() as u64 + self.others
@@ -96,12 +61,6 @@ impl Pending {
     pub(super) fn is_of_sweep(&self) -> bool {
         self.sender == SWEEP && self.file.is_some()
     }
-}
-
-/// Whether the leader must wait before it proposes more files.
-pub fn is_busy(router: &Router) -> bool {
-    let all = router.state(THIS).pending.values();
-    all.filter(|it| it.is_of_sweep()).count() >= MAX_FILES
 }
 
 /// Whether files of a room's erased messages still wait for their deletion.

@@ -1,131 +1,23 @@
-//! Deletes the uploaded files of a removed message.
+//! Reports the uploaded files of a removed message to [`references`], which decides whether they
+//! go. The index would miss those of a message that was never archived.
 //!
-//! Anybody can write a link, so a file belongs to a message only if the author has uploaded it, and
-//! shortly before. It stays while another message of the author links to it, in the same archive,
-//! in the author's own, or in a room of which the author is an occupant or a member. Nobody has
-//! asked for this very file to go if a room is cleared or its messages expire. Then anybody's link
-//! keeps it, and other rooms are searched too.
-//! The files of a bridge stay, because a bridge uploads for many people.
+//! Below [`Level::REFERENCES`], each file is a pending retraction. The leader ends that without a
+//! deletion, and the index later finds the file among those that were left behind.
 
 use std::collections::BTreeSet;
 
 use super::matching::{Author, Retraction};
 use super::steps::{insert, take};
 use super::versions::Candidate;
-use super::{Command, Pending, THIS};
+use super::{Pending, THIS};
 use crate::jid::{BareJid, Jid};
-use crate::modules::store::{self, Collection, Page, Query, Row};
+use crate::modules::references::{self, Reason};
+use crate::modules::store::{self, Collection};
 use crate::modules::upload::{self, FileId, Head, Keys, uploads};
-use crate::modules::{archive, muc};
 use crate::router::{ConfigureError, Effects, Level, Router};
-use crate::tag::parsed;
 
-/// The most files that are deleted with one message.
+/// The most files that are reported with one message.
 pub(super) const MAX_FILES: usize = 32;
-/// The most rooms that are searched for other links.
-const MAX_ROOMS: usize = 256;
-
-/// Reads the head of a file, and then looks for messages that still link to it.
-pub(super) struct FileSearch {
-    file: FileId,
-    keys: Keys,
-    uploader: Jid,
-    /// The uploader as rooms and recipients know it.
-    authors: Vec<Author>,
-    /// The user or the room that had the message.
-    owner: Jid,
-    /// Whether the links of other senders keep the file too.
-    counts_others: bool,
-    head: Option<Head>,
-    /// The last one is the next.
-    queries: Vec<Query>,
-}
-
-impl FileSearch {
-    /// `None` if the author has not uploaded the file, or has too many rooms to search.
-    pub(super) fn new(router: &Router, pending: &Pending, file: FileId) -> Option<Self> {
-        let keys = keys(router)?;
-        let uploader = uploader(router, &pending.retraction.author, file)?;
-
-        let rooms = rooms_of(router, uploader.entity()?);
-        if rooms.len() > MAX_ROOMS {
-            return None;
-        }
-
-        let occupants = rooms
-            .iter()
-            .filter_map(|it| occupant(router, it.entity()?, &uploader));
-        let authors = occupants
-            .chain([pending.retraction.author.clone()])
-            .collect();
-
-        let archive_of = |owner| archive::transfer::collection(router, owner);
-        let owners = rooms.iter().chain([&pending.owner, &uploader]);
-        let mut archives = BTreeSet::from_iter(owners.filter_map(|it| archive_of(it.entity()?)));
-        let counts_others = pending.is_of_sweep();
-        if counts_others {
-            let others = router.rooms_after("").filter_map(|(it, _)| archive_of(it));
-            archives.extend(others.take(MAX_ROOMS));
-        }
-
-        let links = archives.into_iter().map(|it| Query {
-            times: file.time..=u64::MAX,
-            words: vec![keys.segment(file)],
-            ..Query::of(it)
-        });
-        let queries = links.chain([file.head_query()]).collect();
-        Some(Self {
-            file,
-            keys,
-            uploader,
-            authors,
-            owner: pending.owner.clone(),
-            counts_others,
-            head: None,
-            queries,
-        })
-    }
-
-    pub(super) fn query(&self) -> Option<&Query> {
-        self.queries.last()
-    }
-
-    pub(super) fn read(&mut self, page: &Page) {
-        if self.queries.pop() == Some(self.file.head_query()) {
-            self.head = page.rows.first().and_then(|it| self.file.head(it));
-        } else if !page.is_complete || page.rows.iter().any(|it| self.still_shares(it)) {
-            self.head = None;
-        }
-
-        if self.head.is_none() {
-            self.queries.clear();
-        }
-    }
-
-    /// `None` if the file stays, or is gone already.
-    pub(super) fn finish(self, number: u64) -> Option<Command> {
-        // The name would stay in the log.
-        let head = Head {
-            name: String::new(),
-            ..self.head?
-        };
-        Some(Command::DeleteFile(number, self.uploader, head))
-    }
-
-    fn still_shares(&self, row: &Row) -> bool {
-        let Some(message) = str::from_utf8(&row.data.0).ok().and_then(parsed) else {
-            return false;
-        };
-
-        // An administrator deletes in one archive, so the sender may still have the same message.
-        let is_sent = Author::User(self.uploader.clone()).has_written(&message);
-        let is_counterpart =
-            is_sent && self.owner != self.uploader && BareJid::of(&row.peer) == self.owner.entity();
-        (self.counts_others || is_sent || self.authors.iter().any(|it| it.has_written(&message)))
-            && !is_counterpart
-            && self.keys.linked_files(&message).contains(&self.file)
-    }
-}
 
 /// The keys for reading links; `None` if no files are deleted.
 pub(super) fn keys(router: &Router) -> Option<Keys> {
@@ -155,6 +47,16 @@ pub(super) fn add(
     files: Vec<FileId>,
 ) {
     for file in BTreeSet::from_iter(files).into_iter().take(MAX_FILES) {
+        if cx.level() >= Level::REFERENCES {
+            let occupant = match &retraction.author {
+                Author::Occupant(_, id) => Some(id.clone()),
+                Author::User(_) | Author::Nick(_) => None,
+            };
+            let reason = Reason::Removed(retraction.author.address(), occupant);
+            references::add_task(cx, file, reason);
+            continue;
+        }
+
         let mut pending = Pending {
             sender,
             ..Pending::new(cx, owner, retraction, Collection::default())
@@ -205,39 +107,4 @@ pub(in crate::modules) fn forget_file(cx: &mut Effects<'_>, file: FileId) {
 /// The number of all files that were deleted with their messages.
 pub(in crate::modules) fn deleted_files(router: &Router) -> u64 {
     *router.state(THIS).deleted_files
-}
-
-/// The user who has uploaded a file, if that is this author.
-fn uploader(router: &Router, author: &Author, file: FileId) -> Option<Jid> {
-    let address = author.address();
-    let sender = address.entity()?;
-    match author {
-        // Only a room of this cluster vouches for an occupant id, and it hides whose id that is.
-        Author::Occupant(..) if router.room_service_at(sender.domain()).is_some() => {
-            let mut users = router.users_after("").map(|(user, _)| user);
-            let user = users
-                .find(|it| upload::is_owner(router, *it, file))?
-                .to_jid();
-            (occupant(router, sender, &user)? == *author).then_some(user)
-        }
-        _ => upload::is_owner(router, sender, file).then(|| sender.to_jid()),
-    }
-}
-
-fn occupant(router: &Router, room: BareJid<'_>, user: &Jid) -> Option<Author> {
-    let element = muc::occupant_id(router, room, user.as_str());
-    let id = parsed(&element)?.value("id")?.into_owned();
-    Some(Author::Occupant(room.to_jid(), id))
-}
-
-fn rooms_of(router: &Router, user: BareJid<'_>) -> BTreeSet<Jid> {
-    let mut rooms = muc::affiliated_rooms(router, user);
-    for client in router
-        .sessions_of(user)
-        .into_iter()
-        .filter_map(|it| router.jid_of(it))
-    {
-        rooms.extend(muc::places(router, &client).map(|(room, _)| room.to_jid()));
-    }
-    rooms
 }

@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 use super::matching::{Author, Removed, Retraction};
 use super::steps::{delete_files, remove_in_room, remove_personal, withdraw};
 use super::versions::{Candidate, Version};
-use super::{copies, files};
+use super::{Pending, copies, files};
 use crate::jid::BareJid;
 use crate::modules::archive::{self, FoundMessage};
 use crate::modules::muc;
-use crate::modules::store::{self, Row, RowId};
+use crate::modules::store::{self, Collection, Row, RowId};
 use crate::modules::upload::FileId;
-use crate::router::{Added, Effects, Router};
+use crate::router::{Added, Effects, Level, Router};
 use crate::tag::parsed;
 
 /// What finds the remains of a message. It has none of its text, so it can enter the log.
@@ -75,7 +75,7 @@ impl Remains {
         let author = Author::of_stored(router, &message, peer)?;
 
         let removed = Removed {
-            version: Version::of(&message),
+            version: Version::of(&message, router.level()),
             time,
             by_administrator: false,
         };
@@ -105,23 +105,54 @@ impl Remains {
         version.replaces.as_ref().or_else(|| version.ids.first())
     }
 
-    /// Removes them from memory, and records what must be searched in the store.
-    pub(in crate::modules) fn remove(&self, cx: &mut Effects<'_>, owner: BareJid<'_>) {
+    /// The retraction of the other versions; `None` at a level that keeps them.
+    fn retraction(&self, level: Level) -> Option<Retraction> {
         let mut retraction = Retraction {
             target: self.id.clone(),
             id: Some(format!("retract-{}", self.id)),
             author: self.author.clone(),
             removed: Added::default(),
         };
-        let Some(removed) = retraction.removed.get_mut(cx.level()) else {
+        *retraction.removed.get_mut(level)? = Some(self.removed.clone());
+        Some(retraction)
+    }
+
+    fn bare_peer(&self) -> &str {
+        self.peer.split('/').next().unwrap_or_default()
+    }
+
+    /// What [`Self::remove`] would search in this archive.
+    pub(super) fn pending(
+        &self,
+        router: &Router,
+        owner: BareJid<'_>,
+        collection: Collection,
+    ) -> Option<Pending> {
+        let peer = match router.room(owner.as_str()) {
+            Some(_) => &self.peer,
+            None => self.bare_peer(),
+        };
+        Some(Pending {
+            retraction: self.retraction(router.level())?,
+            owner: owner.to_jid(),
+            collection,
+            peer: peer.to_owned(),
+            time: 0,
+            sender: 0,
+            file: Added::default(),
+        })
+    }
+
+    /// Removes them from memory, and records what must be searched in the store.
+    pub(in crate::modules) fn remove(&self, cx: &mut Effects<'_>, owner: BareJid<'_>) {
+        let Some(retraction) = self.retraction(cx.level()) else {
             return;
         };
-        *removed = Some(self.removed.clone());
 
         if muc::find_room(cx, owner).is_some() {
             remove_in_room(cx, owner, &self.peer, &retraction, 0);
         } else {
-            let peer = self.peer.split('/').next().unwrap_or_default();
+            let peer = self.bare_peer();
             if self.author.address().as_str() == peer {
                 withdraw(cx, owner, &retraction, true);
             }

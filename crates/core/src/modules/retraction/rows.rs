@@ -118,6 +118,10 @@ impl RowSearch {
         };
     }
 
+    pub(super) fn versions(self) -> Vec<Row> {
+        self.versions.finish()
+    }
+
     /// The command with at most about one page of rows.
     pub(super) fn finish(self, number: u64) -> Command {
         // If not all fit, the original and the latest corrections matter most.

@@ -1,22 +1,17 @@
 //! Reads from the store what a pending retraction needs. A node runs the queries.
 
-use super::files::FileSearch;
 use super::rows::RowSearch;
-use super::{Command, THIS};
-use crate::modules::store::{Page, Query};
+use super::{Command, Remains, THIS};
+use crate::jid::BareJid;
+use crate::modules::archive::FoundMessage;
+use crate::modules::store::{Page, Query, Row};
 use crate::router::Router;
 
 /// The search for what one pending retraction removes.
 pub struct Search {
     number: u64,
-    task: Task,
-}
-
-enum Task {
-    Rows(Box<RowSearch>),
-    File(Box<FileSearch>),
-    /// The file stays.
-    Nothing,
+    /// `None` for the retraction of a file, which stays.
+    rows: Option<RowSearch>,
 }
 
 impl Search {
@@ -27,12 +22,22 @@ impl Search {
         let later = all.range(number.saturating_add(1)..).next();
         let (&number, pending) = later.or_else(|| all.first_key_value())?;
 
-        let task = match *pending.file {
-            Some(file) => FileSearch::new(router, pending, file)
-                .map_or(Task::Nothing, |it| Task::File(Box::new(it))),
-            None => Task::Rows(Box::new(RowSearch::new(router, pending))),
-        };
-        Some(Self { number, task })
+        let rows = (pending.file.is_none()).then(|| RowSearch::new(router, pending));
+        Some(Self { number, rows })
+    }
+
+    /// Begins the search for the [versions](Self::versions) that would go with an archived message
+    /// that an administrator deletes.
+    pub fn of_deleted(router: &Router, owner: BareJid<'_>, found: &FoundMessage) -> Option<Self> {
+        let (collection, ..) = found.stored.row.as_ref()?;
+        let pending = Remains::of_deleted(router, found)?.pending(router, owner, *collection)?;
+        let rows = Some(RowSearch::new(router, &pending));
+        Some(Self { number: 0, rows })
+    }
+
+    /// The rows of all versions, oldest first.
+    pub fn versions(self) -> Vec<Row> {
+        self.rows.map(RowSearch::versions).unwrap_or_default()
     }
 
     /// The number of the retraction.
@@ -42,30 +47,18 @@ impl Search {
 
     /// The next query; `None` once the search is complete.
     pub fn query(&self) -> Option<&Query> {
-        match &self.task {
-            Task::Rows(it) => it.query(),
-            Task::File(it) => it.query(),
-            Task::Nothing => None,
-        }
+        self.rows.as_ref()?.query()
     }
 
     /// Takes the answer to the query. If the query names a row that does not exist, the page is
     /// empty.
     pub fn read(&mut self, page: &Page) {
-        match &mut self.task {
-            Task::Rows(it) => it.read(page),
-            Task::File(it) => it.read(page),
-            Task::Nothing => {}
-        }
+        self.rows.iter_mut().for_each(|it| it.read(page));
     }
 
     /// The command that ends the retraction.
     pub fn finish(self) -> Command {
-        let command = match self.task {
-            Task::Rows(it) => Some(it.finish(self.number)),
-            Task::File(it) => it.finish(self.number),
-            Task::Nothing => None,
-        };
+        let command = self.rows.map(|it| it.finish(self.number));
         command.unwrap_or(Command::Finish(self.number, Vec::new()))
     }
 }

@@ -3,7 +3,8 @@
 //!
 //! Clients choose the ids by which corrections name a message, and may reuse them. So a correction
 //! belongs to the author's last earlier message with that id, which can itself be a correction.
-//! Apps show all versions as one message, so naming any of them removes all.
+//! Apps show all versions as one message, so naming any of them removes all. The same holds for
+//! a message that announces a file, and the one that attaches its link later (XEP-0447).
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -47,11 +48,18 @@ struct Entry<T> {
 }
 
 impl Version {
-    pub(super) fn of(message: &Child<'_>) -> Self {
+    pub(super) fn of(message: &Child<'_>, level: Level) -> Self {
         let origin = id_in(message, "origin-id", ns::STANZA_ID);
+        let announcement = || {
+            let has_sources = level >= Level::ATTACHED_SOURCES
+                && message
+                    .children()
+                    .any(|it| it.is("sources", "urn:xmpp:sfs:0"));
+            id_in(message, "attach-to", "urn:xmpp:message-attaching:1").filter(|_| has_sources)
+        };
         Self {
             ids: id_of(message).into_iter().chain(origin).collect(),
-            replaces: id_in(message, "replace", "urn:xmpp:message-correct:0"),
+            replaces: id_in(message, "replace", "urn:xmpp:message-correct:0").or_else(announcement),
         }
     }
 }
@@ -136,16 +144,17 @@ impl<T> Versions<T> {
         let has_id = id.as_ref() == Some(target);
         if let Some(removed) = removed.as_ref().filter(|_| has_id) {
             let value = message.child("retracted").is_none().then_some(value);
-            return Some(Entry {
+            let entry = Entry {
                 value,
                 ..Entry::of_removed(removed)
-            });
+            };
+            return Some(self.known_as(entry, Some(target)));
         }
         if !author.has_written(message) {
             return None;
         }
 
-        let version = Version::of(message);
+        let version = Version::of(message, self.level);
         let value = match is_retractable(message) {
             true => Some(value),
             false if self.level < Level::COMPLETE_REMOVAL => return None,
@@ -156,12 +165,20 @@ impl<T> Versions<T> {
             false => return None,
         };
         let is_named = has_id || removed.is_none() && version.ids.contains(target);
-        Some(Entry {
+        let entry = Entry {
             version,
             time: *time,
             is_named,
             value,
-        })
+        };
+        Some(self.known_as(entry, id.as_ref()))
+    }
+
+    /// In a room, an attachment names its message by the id that the server has given it.
+    fn known_as(&self, mut entry: Entry<T>, id: Option<&String>) -> Entry<T> {
+        let id = id.filter(|_| self.level >= Level::ATTACHED_SOURCES);
+        entry.version.ids.extend(id.cloned());
+        entry
     }
 
     fn target(&self) -> Option<usize> {
@@ -171,7 +188,9 @@ impl<T> Versions<T> {
     /// Adds what is known of a target that is elsewhere, and returns its index.
     fn insert_absent(&mut self) -> usize {
         let entry = match &*self.retraction.removed {
-            Some(removed) => Entry::of_removed(removed),
+            Some(removed) => {
+                self.known_as(Entry::of_removed(removed), Some(&self.retraction.target))
+            }
             None => Entry::of_target(&self.retraction.target, 0),
         };
 

@@ -22,9 +22,15 @@ pub struct Disk {
     pub free: u64,
 }
 
+impl Disk {
+    /// Files leave a tenth of a disk to messages.
+    fn margin(self) -> u64 {
+        (self.used.saturating_add(self.free) / 10).max(MIN_MARGIN)
+    }
+}
+
 levels!((u64, Disk) => Level::SHARES);
 
-/// Files leave a tenth of a disk to messages, and at least this much.
 const MIN_MARGIN: u64 = 64 << 20;
 /// Uploads could fill a disk with less free space before its store is large enough for a report.
 const SMALL_DISK_BYTES: u64 = 1 << 30;
@@ -47,11 +53,20 @@ pub(in crate::modules) fn has_disk_space_for_files(
     }
 
     let bytes: u64 = sizes.sum();
-    let with_space = disks.values().filter(|(_, disk)| {
-        let margin = (disk.used.saturating_add(disk.free) / 10).max(MIN_MARGIN);
-        disk.free.saturating_sub(margin) >= bytes
-    });
+    let has_space = |disk: &Disk| disk.free.saturating_sub(disk.margin()) >= bytes;
+    let with_space = disks.values().filter(|(_, disk)| has_space(disk));
     2 * with_space.count() > disks.len()
+}
+
+/// The bytes of further files that the fullest disk can take, if the nodes can see their disks.
+/// A fifth of it is left to messages and the log, twice the margin that a given quota has.
+pub(in crate::modules) fn space_for_files(router: &Router) -> Option<u64> {
+    let disks = router.usage().disks.values().map(|(_, disk)| disk);
+    let visible =
+        disks.filter(|it| router.level() >= Level::UPLOAD_DISK_QUOTA && it.free < u64::MAX);
+    visible
+        .map(|it| it.free.saturating_sub(2 * it.margin()))
+        .min()
 }
 
 /// The command by which a node reports its disk, if a report is due at this time in milliseconds
@@ -62,6 +77,12 @@ pub fn disk_report(router: &Router, node: u64, disk: Disk, now: u64) -> Option<C
         now > at + DAY || differs(old.free, disk.free) || differs(old.used, disk.used)
     });
     is_due.then(|| ModuleCommand::wrap::<Shares>(&(node, disk)))
+}
+
+impl super::Usage {
+    pub(crate) fn forget_disk(&mut self, node: u64) {
+        self.disks.remove(&node);
+    }
 }
 
 /// Keeps a report, and forgets the nodes that no longer report.

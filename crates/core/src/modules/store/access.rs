@@ -88,6 +88,7 @@ pub(in crate::modules) fn last_row<'a>(
         .records
         .iter()
         .rev()
+        .filter(|it| !matches!(it.change, Change::Put(of, _) if of.content == Content::References))
         .map_while(|it| match &it.change {
             Change::Put(of, row) => (row.id.time >= now).then_some((*of, row)),
             Change::Erase(..) | Change::EraseAll(_) | Change::Expire(..) | Change::Replace(..) => {

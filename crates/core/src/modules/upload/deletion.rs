@@ -1,5 +1,8 @@
 //! Deletes one file, for an administrator or with its message.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::uploaders::Usage;
 use super::usage::{self, day_of};
 use super::{Deletion, FileId, Head, THIS, uploaders, uploads};
 use crate::jid::BareJid;
@@ -15,6 +18,27 @@ pub fn is_owner(router: &Router, user: BareJid<'_>, file: FileId) -> bool {
 pub fn bridge_of(router: &Router, file: FileId) -> Option<&str> {
     let mut all = uploaders::bridges(router).keys().map(String::as_str);
     all.find(|it| has_file(router, it, file))
+}
+
+/// Whether the file is one of the user with this address, or of the bridge that has it.
+pub(in crate::modules) fn is_uploader(router: &Router, address: &str, file: FileId) -> bool {
+    let bare = address.split('/').next().unwrap_or_default();
+    let domain = bare.rsplit('@').next().unwrap_or_default();
+    has_file(router, bare, file) || has_file(router, domain, file)
+}
+
+/// The user or the bridge that has uploaded each file, unless it has expired. It visits all users.
+pub fn owners<'a>(router: &'a Router, files: &BTreeSet<FileId>) -> BTreeMap<FileId, &'a str> {
+    let users = router.users_after("").map(|(user, _)| user.as_str());
+    let all = users.chain(uploaders::bridges(router).keys().map(String::as_str));
+    let owned = all.flat_map(|owner| {
+        let collection = usage::of(router, owner).map_or(0, Usage::collection);
+        let own = files.range(FileId::all_of(collection));
+        own.map(move |file| (*file, owner))
+    });
+    owned
+        .filter(|(file, owner)| has_file(router, owner, *file))
+        .collect()
 }
 
 fn has_file(router: &Router, owner: &str, file: FileId) -> bool {
@@ -48,7 +72,8 @@ pub(in crate::modules) fn withdraw(cx: &mut Effects<'_>, owner: &str, file: File
     }
 }
 
-fn erase(cx: &mut Effects<'_>, file: FileId, head: &Head) {
+/// Erases a file, and leaves its bytes in the quotas.
+pub(in crate::modules) fn erase(cx: &mut Effects<'_>, file: FileId, head: &Head) {
     // The head has the attempt 0.
     store::append(cx, file.erase_parts(0));
     if head.in_bucket {

@@ -32,7 +32,7 @@ const LOW_48_BITS: u64 = (1 << 48) - 1;
 /// The id of a file. The ids of one user are neighbours in their order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct FileId {
-    pub(super) collection: u64,
+    pub(in crate::modules) collection: u64,
     pub(in crate::modules) time: u64,
     pub(super) secret: u128,
 }
@@ -90,7 +90,7 @@ impl FileId {
     }
 
     /// The file whose head is in this row of a collection; `None` for the row of a part.
-    pub(super) fn of_row(collection: Collection, row: &Row) -> Option<(Self, Head)> {
+    pub(in crate::modules) fn of_row(collection: Collection, row: &Row) -> Option<(Self, Head)> {
         let (secret, head) = postcard::from_bytes(&row.data.0).ok()?;
         let file = Self {
             collection: collection.number,
@@ -98,6 +98,11 @@ impl FileId {
             secret,
         };
         (file.row_id(0, 0) == row.id).then_some((file, head))
+    }
+
+    /// Whether a change erases the file.
+    pub fn is_erased_by(self, change: &Change) -> bool {
+        change.erases(self.rows(), self.row_id(0, 0))
     }
 
     pub(super) fn put_head(self, head: &Head) -> Change {
@@ -144,7 +149,12 @@ impl FileId {
 
 impl Head {
     /// Makes a harmless name of any other. A type that no header can hold counts as not declared.
-    pub(super) fn new(name: &str, content_type: Option<&str>, size: u64, in_bucket: bool) -> Self {
+    pub(in crate::modules) fn new(
+        name: &str,
+        content_type: Option<&str>,
+        size: u64,
+        in_bucket: bool,
+    ) -> Self {
         // The marks of direction could make `gpj.exe` look like `exe.jpg`.
         let is_harmful = |it: char| {
             it.is_control()
@@ -251,7 +261,7 @@ impl Keys {
     }
 
     /// The part of the URL that [`Self::file`] reads.
-    pub(in crate::modules) fn segment(self, file: FileId) -> String {
+    fn segment(self, file: FileId) -> String {
         let both = u128::from(file.collection) << 64 | u128::from(file.time);
         let masked = both ^ self.derive(Purpose::Mask, file.secret);
         let bytes = [file.secret.to_le_bytes(), masked.to_le_bytes()];

@@ -1,9 +1,10 @@
 //! How long files stay: for their own retention, or else as long as archived messages.
 //!
-//! [`Settings::days`](super::Settings::days) is always the retention in force, so expiry needs no
-//! other module.
+//! [`Settings::days`](super::Settings::days) is the age at which all files of a day expire. From
+//! [`Level::REFERENCES`] on, that never happens to files that follow the archive, because a later
+//! message may still name one of them. The module `references` deletes them one by one.
 
-use xmpp_rules::file_retention::{EARLIER_DEFAULT_DAYS, FOLLOW_ARCHIVE, following};
+use xmpp_rules::file_retention::{EARLIER_DEFAULT_DAYS, FOLLOW_ARCHIVE, FOREVER, following};
 
 use super::{THIS, uploads, usage};
 use crate::modules::archive;
@@ -15,7 +16,7 @@ use crate::router::{Effects, Level};
 pub(super) fn set(cx: &mut Effects<'_>, wanted: u32) -> u32 {
     let follows = wanted == FOLLOW_ARCHIVE && cx.level() >= Level::FILES_FOLLOW_ARCHIVE;
     let days = match follows {
-        true => following(archive::settings(cx).days),
+        true => following_days(cx, archive::settings(cx).days),
         false => wanted,
     };
 
@@ -32,7 +33,7 @@ pub(super) fn follow(cx: &mut Effects<'_>, archive_days: Option<u32>) {
     if uploads(cx).follows_archive() {
         // A pending retention is a choice, although it is not in force yet.
         let chosen = erasure::pending_retention(cx, Content::Files).unwrap_or(0);
-        set_days(cx, following(archive_days).max(chosen));
+        set_days(cx, following_days(cx, archive_days).max(chosen));
     }
 }
 
@@ -55,6 +56,13 @@ pub(super) fn replace_earlier_default(cx: &mut Effects<'_>) {
     if uploads(cx).kept_days() == EARLIER_DEFAULT_DAYS {
         set_following(cx, true);
         follow(cx, archive::settings(cx).days);
+    }
+}
+
+fn following_days(cx: &Effects<'_>, archive_days: Option<u32>) -> u32 {
+    match cx.level() >= Level::REFERENCES {
+        true => FOREVER,
+        false => following(archive_days),
     }
 }
 

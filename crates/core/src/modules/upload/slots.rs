@@ -21,7 +21,7 @@ pub const MAX_ATTEMPTS: u8 = 15;
 /// The most slots of one user or bridge. Clients ask for those of a whole album at once.
 pub(super) const MAX_USER_SLOTS: usize = 128;
 /// The longest life of a slot, in milliseconds. It must end before its day expires.
-pub(super) const MAX_DURATION: u64 = 6 * 3_600_000;
+pub(in crate::modules) const MAX_DURATION: u64 = 6 * 3_600_000;
 /// How long a request waits for its signature, in milliseconds.
 const SIGNING_TIMEOUT: u64 = 20_000;
 /// The time between two searches for expired slots, in milliseconds.

@@ -283,7 +283,8 @@ impl State {
             | ErasureTarget::Files { .. }
             | ErasureTarget::RoomArchive { .. }
             | ErasureTarget::OfflineMessages {}
-            | ErasureTarget::RoomFiles {} => {}
+            | ErasureTarget::RoomFiles {}
+            | ErasureTarget::LeftFiles {} => {}
         }
     }
 

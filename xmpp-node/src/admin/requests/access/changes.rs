@@ -142,6 +142,7 @@ impl Watch {
                 ..AccessChange::default()
             };
             let mut kept: BTreeMap<_, Addresses> = BTreeMap::new();
+            let mut locked = Addresses::default();
 
             let names_domain = self.affected.named.iter().any(|it| after.is_local(it));
             let all_users =
@@ -159,6 +160,9 @@ impl Watch {
                     (Some(old), Some(new)) if old.password && !new.password => {
                         change.gained.push(user.as_str());
                     }
+                    (Some(old), Some(new)) if !old.password && new.password => {
+                        locked.push(user.as_str());
+                    }
                     (Some(_), None) => change.lost.push(user.as_str()),
                     (Some(_), Some(_)) | (None, None) => {}
                 }
@@ -171,6 +175,10 @@ impl Watch {
             all.warn(kept.into_iter().map(|((reasons, fix), users)| {
                 let text = format!("{users} can still read {room}: {reasons}");
                 Warning::new(text, format!("if you do not want that, {fix}"))
+            }));
+            all.warn((locked.count > 0).then(|| Warning {
+                text: format!("these can enter {room} only with its new password: {locked}"),
+                fix: None,
             }));
             if change.opened || change.gained.count + change.lost.count > 0 {
                 all.access.push(change);
@@ -210,8 +218,12 @@ impl Watch {
         let loses_password = !old.password.is_empty() && new.password.is_empty();
         let mut domains = self.affected.named.iter().filter(|it| !it.contains('@'));
         let admits_domain = domains.any(|domain| {
+            let lowest = match new.members_only {
+                true => Affiliation::Member,
+                false => Affiliation::None,
+            };
             let [old, new] = [from, to].map(|it| it.affiliation(name, domain));
-            old < new && old < Affiliation::Member
+            old < lowest && new >= lowest
         });
         let admits_all_users = !common_domains(to, name).is_subset(&common_domains(from, name));
 

@@ -1,18 +1,19 @@
 //! The requests `show_file` and `delete_file`. A URL grants access to its file and may contain a
 //! key, so no error or log repeats it.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tokio::time::timeout;
 use tracing::info;
-use xmpp_core::jid::{BareJid, Jid};
+use xmpp_core::jid::Jid;
 use xmpp_core::modules::abuse::Object;
+use xmpp_core::modules::archive::FoundMessage;
 use xmpp_core::modules::upload::{self, Deletion, FileId, Head, uploads};
-use xmpp_core::router::{Router, User};
-use xmpp_node_api::admin::{AdminError, ErrorCode, Secret, UploadedFile};
+use xmpp_core::router::Router;
+use xmpp_node_api::admin::{AdminError, ErrorCode, MessageSummary, Secret, UploadedFile};
 
 use super::{delete_found, not_found, stored_rows};
-use crate::admin::requests::paging::{Filter, page};
 use crate::admin::requests::state::{Reader, Writer};
 use crate::store::Store;
 
@@ -65,6 +66,42 @@ pub(crate) async fn delete_file(
     Ok(found)
 }
 
+/// Gives each summary the existing files that its message names.
+pub(super) async fn add_files(
+    state: &Reader,
+    store: &Store,
+    found: &[FoundMessage],
+    summaries: &mut [MessageSummary],
+) -> Result<(), AdminError> {
+    let keys = uploads(&state.router()).keys().unwrap_or_default();
+    let named = Vec::from_iter(
+        found
+            .iter()
+            .map(|it| keys.files_of_message(it.xml().as_bytes())),
+    );
+    let owners = owners(state, named.iter().flatten().copied().collect());
+
+    for (files, summary) in named.into_iter().zip(summaries) {
+        for (file, owner) in files.into_iter().filter_map(|it| owners.get_key_value(&it)) {
+            let page = stored_rows(state, store, file.head_query()).await?;
+            let head = page.rows.first().and_then(|row| file.head(row));
+            summary.files.extend(head.map(|it| shown(owner, &it)));
+        }
+    }
+    Ok(())
+}
+
+/// The uploader of each file that still has one.
+pub(crate) fn owners(state: &Reader, files: BTreeSet<FileId>) -> BTreeMap<FileId, Jid> {
+    if files.is_empty() {
+        return BTreeMap::new();
+    }
+    let router = state.router();
+    let all = upload::owners(&router, &files).into_iter();
+    all.filter_map(|(file, owner)| Some((file, Jid::from_normalized(owner).ok()?)))
+        .collect()
+}
+
 /// Only the segment with the id counts, so scheme and host may be any, such as `aesgcm://` of
 /// an encrypted file.
 pub(crate) fn file_id(router: &Router, url: &Secret) -> Result<FileId, AdminError> {
@@ -80,22 +117,8 @@ async fn find_file(state: &Reader, store: &Store, file: FileId) -> Result<(Jid, 
         return Err(still_in_bucket(&state.router()));
     }
     let head = file_head(state, store, file).await?;
-    let bridge =
-        upload::bridge_of(&state.router(), file).and_then(|it| Jid::from_normalized(it).ok());
-    if let Some(bridge) = bridge {
-        return Ok((bridge, head));
-    }
-    let take = |router: &Router, user: BareJid<'_>, _: &User| {
-        upload::is_owner(router, user, file).then(|| user.to_jid())
-    };
-    let (mut owners, _) = page(
-        state,
-        &Filter::all(),
-        |router, after| Box::new(router.users_after(after)),
-        take,
-    )
-    .await;
-    Ok((owners.pop().ok_or_else(no_file)?, head))
+    let owner = owners(state, [file].into()).remove(&file);
+    Ok((owner.ok_or_else(no_file)?, head))
 }
 
 pub(crate) async fn file_head(

@@ -8,13 +8,16 @@ use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::abuse::Object;
 use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::archive::FoundMessage;
-use xmpp_core::modules::store::{Collection, Query, RowId, era};
-use xmpp_core::modules::{retention, retraction, transfer};
+use xmpp_core::modules::store::{Collection, Query, RowId, era, journal};
+use xmpp_core::modules::upload::uploads;
+use xmpp_core::modules::{references, retention, retraction, transfer};
 use xmpp_core::router::{Level, Router};
-use xmpp_node_api::admin::{AdminError, ErrorCode, MessagePage, MessageSearch};
+use xmpp_node_api::admin::{AdminError, ErasedMessage, ErrorCode, MessagePage, MessageSearch};
 use xmpp_node_api::shell::word;
 use xmpp_node_api::time::Timestamp;
 
+use super::files::add_files;
+use super::likeness::Likeness;
 use super::{delete_found, normalised, not_found, stored_rows};
 use crate::admin::requests::state::{Reader, Writer};
 use crate::auth::domains::address;
@@ -23,16 +26,25 @@ use crate::store::Store;
 
 const DEFAULT_LIMIT: u32 = 20;
 /// The milliseconds by which the two copies of an imported message may be apart.
-const COPY_SKEW_MS: u64 = 2000;
+pub(in crate::admin::requests) const COPY_SKEW_MS: u64 = 2000;
+/// The pages of an archive in which an administrator's search ignores accents. The index of words
+/// does not.
+const FOLDED_PAGES: usize = 80;
 const REMAINS_TIMEOUT: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 pub(crate) async fn find_messages(
     state: &Reader,
     store: &Store,
     search: &MessageSearch,
+    caller: Option<&Application>,
 ) -> Result<MessagePage, AdminError> {
-    let (owner, found, more) = search_messages(state, store, search).await?;
+    let is_lenient = caller.is_none();
+    let (owner, found, more) = search_messages(state, store, search, is_lenient).await?;
     let mut messages = summaries(&state.router(), &owner, found.clone(), search.full);
+    if caller.is_none() {
+        add_files(state, store, &found, &mut messages).await?;
+    }
 
     // Trying all users must not hold the lock of the router.
     let is_room = state.router().is_service(owner.domain());
@@ -69,6 +81,45 @@ pub(crate) async fn delete_message(
     delete_copy(state, store, owner, id, for_everyone).await
 }
 
+/// The copies of a message that [`delete_message`] would delete, each in all its versions.
+pub(crate) async fn deleted_copies(
+    state: &Reader,
+    store: &Store,
+    wanted: &ErasedMessage,
+) -> Result<Vec<FoundMessage>, AdminError> {
+    let (jid, message) = one_message(state, store, &wanted.owner, &wanted.id).await?;
+    let mut copies = Vec::new();
+    if wanted.for_everyone
+        && let Some((other, id)) = other_copy(state, store, &jid, &message, None).await?
+    {
+        let (other, copy) = one_message(state, store, &other, &id).await?;
+        copies.extend(versions(state, store, &other, copy).await?);
+    }
+    copies.extend(versions(state, store, &jid, message).await?);
+    Ok(copies)
+}
+
+async fn versions(
+    state: &Reader,
+    store: &Store,
+    owner: &Jid,
+    message: FoundMessage,
+) -> Result<Vec<FoundMessage>, AdminError> {
+    let search = owner
+        .entity()
+        .and_then(|it| retraction::Search::of_deleted(&state.router(), it, &message));
+    let (Some(mut search), Some((archive, own, _))) = (search, message.stored.row.clone()) else {
+        return Ok(vec![message]);
+    };
+    while let Some(query) = search.query().cloned() {
+        search.read(&stored_rows(state, store, query).await?);
+    }
+
+    let others = search.versions().into_iter().filter(|it| it.id != own);
+    let others = others.filter_map(|it| FoundMessage::of_row(archive, &it));
+    Ok(others.chain([message]).collect())
+}
+
 async fn one_message(
     state: &Reader,
     store: &Store,
@@ -80,7 +131,7 @@ async fn one_message(
         id: Some(id.to_owned()),
         ..MessageSearch::default()
     };
-    let (jid, mut found, _) = search_messages(state, store, &search).await?;
+    let (jid, mut found, _) = search_messages(state, store, &search, false).await?;
     Ok((jid, found.pop().ok_or_else(|| no_message("id", owner, id))?))
 }
 
@@ -115,7 +166,7 @@ async fn other_copy(
     let is_copy = |it: &FoundMessage| {
         it.text == message.text && parties(it) == parties(message) && it.references() == ids
     };
-    let (copies, _) = archived_messages(state, store, query, is_copy).await?;
+    let (copies, _) = archived_messages(state, store, query, None, is_copy).await?;
 
     let nearest = copies
         .into_iter()
@@ -132,21 +183,29 @@ async fn delete_copy(
 ) -> Result<(), AdminError> {
     let find = || async {
         let (jid, message) = one_message(state, store, owner, id).await?;
+        let keys = uploads(&state.router()).keys().unwrap_or_default();
+        let has_files = !keys.files_of_message(message.xml().as_bytes()).is_empty();
         let object = Object::message(&state.router(), message);
         let object = if announces {
             object.announced()
         } else {
             object
         };
-        Ok((jid, object, ()))
+        Ok((jid, object, has_files))
     };
-    delete_found(state, store, find, no_message("id", owner, id)).await?;
+    let has_files = delete_found(state, store, find, no_message("id", owner, id)).await?;
 
     // The leader removes corrections and files. It continues after this wait if the store is
     // slow.
     let end = Instant::now() + REMAINS_TIMEOUT;
     while retraction::is_pending(&state.router(), id) && Instant::now() < end {
-        sleep(Duration::from_millis(20)).await;
+        sleep(POLL_INTERVAL).await;
+    }
+    let cursor = journal(&state.router()).last();
+    let has_index = references::indexed_through(&state.router()).is_some();
+    let is_waiting = || has_files && has_index && !references::is_settled(&state.router(), cursor);
+    while is_waiting() && Instant::now() < end {
+        sleep(POLL_INTERVAL).await;
     }
     Ok(())
 }
@@ -157,9 +216,10 @@ async fn search_messages(
     state: &Reader,
     store: &Store,
     search: &MessageSearch,
+    is_lenient: bool,
 ) -> Result<(Jid, Vec<FoundMessage>, bool), AdminError> {
     let jid = normalised("owner", &address(&search.owner, state.first_domain()))?;
-    let (mut query, archive, mut history) = {
+    let (mut query, likeness, archive, mut history) = {
         let router = state.router();
         let is_room = router.room(jid.as_str()).is_some();
         let Some(owner) = jid
@@ -172,8 +232,19 @@ async fn search_messages(
             ));
         };
         let query = query(&router, search, &jid, is_room)?.in_eras(era(&router));
-        let history = FoundMessage::in_history(&router, owner, &query);
-        (query, transfer::archive_of(&router, owner), history)
+        let likeness = is_lenient.then(|| Likeness::of(&router, search, owner));
+        let likeness = likeness.flatten();
+        let mut history = match &likeness {
+            Some(it) => FoundMessage::in_history(&router, owner, &it.widened(&query)),
+            None => FoundMessage::in_history(&router, owner, &query),
+        };
+        history.retain(|message| likeness.as_ref().is_none_or(|it| it.fits(message)));
+        (
+            query,
+            likeness,
+            transfer::archive_of(&router, owner),
+            history,
+        )
     };
     apply_cursors(state, store, search, archive, &mut query, &mut history).await?;
 
@@ -181,15 +252,11 @@ async fn search_messages(
     let backwards = query.backwards;
     let (mut found, more) = match archive {
         Some(collection) => {
-            messages_across_renames(
-                state,
-                store,
-                Query {
-                    collection,
-                    ..query
-                },
-            )
-            .await?
+            let query = Query {
+                collection,
+                ..query
+            };
+            messages_across_renames(state, store, query, likeness.as_ref()).await?
         }
         None => (Vec::new(), false),
     };
@@ -292,6 +359,7 @@ async fn messages_across_renames(
     state: &Reader,
     store: &Store,
     query: Query,
+    likeness: Option<&Likeness>,
 ) -> Result<(Vec<FoundMessage>, bool), AdminError> {
     let present = query.peer.clone().unwrap_or_default();
     let (former, is_user): (Vec<String>, _) = {
@@ -307,13 +375,14 @@ async fn messages_across_renames(
     let is_own = |it: &FoundMessage| {
         !is_user || state.router().present_jid(bare(it.stored.peer()), it.time) == bare(&present)
     };
-    let (mut found, mut more) = archived_messages(state, store, query.clone(), is_own).await?;
+    let (mut found, mut more) =
+        archived_messages(state, store, query.clone(), likeness, is_own).await?;
     for jid in former {
         let query = Query {
             peer: Some(jid),
             ..query.clone()
         };
-        let (earlier, has_more) = archived_messages(state, store, query, is_own).await?;
+        let (earlier, has_more) = archived_messages(state, store, query, likeness, is_own).await?;
 
         found.splice(..0, earlier);
         more |= has_more;
@@ -327,18 +396,25 @@ async fn archived_messages(
     state: &Reader,
     store: &Store,
     mut query: Query,
+    likeness: Option<&Likeness>,
     is_wanted: impl Fn(&FoundMessage) -> bool + Send + Sync,
 ) -> Result<(Vec<FoundMessage>, bool), AdminError> {
     let mut found = Vec::new();
     // A page may consist of tombstones.
+    let mut pages = 0..FOLDED_PAGES;
     loop {
-        let page = stored_rows(state, store, query.clone()).await?;
+        let asked = match likeness {
+            Some(it) if pages.next().is_some() => it.widened(&query),
+            Some(it) => it.narrowed(&query),
+            None => query.clone(),
+        };
+        let page = stored_rows(state, store, asked).await?;
         let at = if query.backwards { 0 } else { found.len() };
         let messages = page
             .rows
             .iter()
             .filter_map(|row| FoundMessage::of_row(query.collection, row))
-            .filter(&is_wanted);
+            .filter(|message| is_wanted(message) && likeness.is_none_or(|it| it.fits(message)));
         found.splice(at..at, messages);
 
         let goes_on = !page.is_complete && found.len() < query.limit as usize;

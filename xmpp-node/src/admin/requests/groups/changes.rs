@@ -25,7 +25,7 @@ use super::effects::{
 use super::sources::{group_authority, kept_memberships};
 use super::{group_domain, of_field, show_group};
 use crate::admin::requests::access::changes::access_changes;
-use crate::admin::requests::rooms::privacy::close_for_group;
+use crate::admin::requests::rooms::privacy::close_for_members;
 use crate::admin::requests::rooms::{known_room, normalised};
 use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::{Reader, Writer};
@@ -103,7 +103,7 @@ pub(crate) async fn set_group(
     }
     let watch = watch_group(state, &change, added.union(&removed));
 
-    close_for_group(state, &change.add_rooms).await?;
+    close_for_members(state, &change.add_rooms).await?;
     for command in commands {
         change_group(state, command).await?;
     }

@@ -9,7 +9,7 @@ use xmpp_node_api::shell::word;
 
 use super::warnings::{names_in, of_twins};
 use crate::admin::requests::access::changes::{Affected, Watch, watch};
-use crate::admin::requests::rooms::privacy::is_undecided;
+use crate::admin::requests::rooms::privacy::{is_open, is_undecided};
 use crate::admin::requests::rooms::show_room;
 use crate::admin::requests::state::Reader;
 
@@ -64,7 +64,9 @@ pub(super) fn warnings_before(router: &Router, change: &Change) -> Vec<Warning> 
 /// The warning about a room that a group has got, if it still admits everybody.
 pub(super) fn stays_open(router: &Router, room: &Jid) -> Option<Warning> {
     let jid = room.entity()?;
-    groups::is_open_with_members(router, jid).then(|| {
+    // A user's room is open by that user's choice, which the administrator may not know.
+    let is_users = router.room_creator(room.as_str()).is_some() && is_open(router, room.as_str());
+    (is_users || groups::is_open_with_members(router, jid)).then(|| {
         Warning::new(
             format!("{room} is open, so users outside the group can read it"),
             format!("run `xmpp room set {room} --private`", room = word(room)),

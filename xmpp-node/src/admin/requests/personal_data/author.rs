@@ -1,14 +1,20 @@
-//! Decides which messages of a room one person has written. Has no side effects.
+//! Decides which messages one person has written.
 
 use std::collections::BTreeSet;
 
+use memchr::memmem;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::archive::{self, References};
 use xmpp_core::modules::incarnation::{self, FormerName};
 use xmpp_core::modules::muc;
 use xmpp_core::modules::store::Row;
 use xmpp_core::router::Router;
+use xmpp_node_api::admin::AdminError;
 
+use crate::admin::requests::rooms::normalised;
+use crate::admin::requests::state::Reader;
+use crate::admin::requests::users::lists::show_user;
+use crate::auth::domains::address;
 use crate::node::messages::bare;
 
 /// An account, and never a later or earlier holder of its name.
@@ -25,7 +31,48 @@ pub(super) struct OccupantIds {
     guessed: Vec<BTreeSet<String>>,
 }
 
+impl OccupantIds {
+    /// Whether a text may contain one of them.
+    pub(super) fn may_be_in(&self, text: &[u8]) -> bool {
+        let is_in = |id: &String| memmem::find(text, id.as_bytes()).is_some();
+        !self.guessed.is_empty() || self.certain.iter().any(is_in)
+    }
+}
+
 impl Author {
+    pub(super) fn present(&self) -> Option<BareJid<'_>> {
+        match self {
+            Self::Present(user) => user.entity(),
+            Self::Removed(_) => None,
+        }
+    }
+
+    /// All bare JIDs that the author has had.
+    pub(super) fn names<'a>(&'a self, router: &'a Router) -> Vec<&'a str> {
+        match self {
+            Self::Present(user) => {
+                let mut names = router.former_jids(user.as_str());
+                names.push(user.as_str());
+                names
+            }
+            Self::Removed(names) => names.iter().map(|it| it.jid.as_str()).collect(),
+        }
+    }
+
+    /// Whether the author had a bare JID at the time in the id of a row.
+    pub(super) fn had_name(&self, router: &Router, jid: &str, time: u64) -> bool {
+        match self {
+            Self::Present(user) => router.author_jid(jid, time) == Some(user.as_str()),
+            Self::Removed(names) => {
+                // Without the time of the removal, the row may be one of the present holder.
+                let is_ambiguous =
+                    |it: &FormerName| *it.times.end() == u64::MAX && router.user(jid).is_some();
+                let mut names = names.iter().filter(|it| !is_ambiguous(it));
+                names.any(|it| it.jid == jid && it.times.contains(&time))
+            }
+        }
+    }
+
     pub(super) fn ids(&self, router: &Router, room: BareJid<'_>) -> OccupantIds {
         let id = |name: &FormerName, number| muc::occupant_id_of(router, room, &name.jid, number);
         match self {
@@ -77,14 +124,7 @@ impl Author {
         };
         let user = match self {
             Self::Present(user) => user.as_str(),
-            Self::Removed(names) => {
-                // Without the time of the removal, the row may be one of the present holder.
-                let is_ambiguous =
-                    |it: &FormerName| *it.times.end() == u64::MAX && router.user(jid).is_some();
-                return names.iter().any(|it| {
-                    it.jid == jid && it.times.contains(&row.id.time) && !is_ambiguous(it)
-                });
-            }
+            Self::Removed(_) => return self.had_name(router, jid, row.id.time),
         };
 
         let may_be_other = match jid == user {
@@ -96,11 +136,36 @@ impl Author {
     }
 }
 
-/// Whether an occupant has written a message, and nothing tells who that was.
-pub(super) fn is_unknown(message: &References, row: &Row) -> bool {
-    let has_own_id = message
-        .occupant_id
-        .as_deref()
-        .is_some_and(muc::is_own_occupant_id);
-    row.peer.contains('/') && message.real_jid.is_none() && !has_own_id
+/// The user whom a request names, and the number of other, removed holders of the name.
+pub(super) async fn named_author(
+    state: &Reader,
+    name: &str,
+    former: Option<u32>,
+) -> Result<(Author, usize), AdminError> {
+    let jid = normalised("name", &address(name, state.first_domain()))?;
+    let present = show_user(state, name).await;
+
+    let router = state.router();
+    let removed = incarnation::removed_holders(&router, jid.as_str());
+    let skipped = match (former, present) {
+        (Some(_), Ok(_)) if removed == 0 => {
+            let text = format!("former: {jid} exists, and no user of this name was removed");
+            return Err(AdminError::invalid(text).with_fix("omit it to select the present user"));
+        }
+        (Some(former), _) => former.checked_sub(1),
+        (None, Ok(_)) => return Ok((Author::Present(jid), removed)),
+        (None, Err(error)) if removed == 0 => return Err(error),
+        (None, Err(_)) => Some(0),
+    };
+
+    let names =
+        skipped.and_then(|it| incarnation::former_names(&router, jid.as_str(), it as usize));
+    let names = names.ok_or_else(|| {
+        let text = format!(
+            "former: must be from 1 to {}, the number of removed users of this name",
+            removed.max(1)
+        );
+        AdminError::invalid(text)
+    })?;
+    Ok((Author::Removed(names), removed.saturating_sub(1)))
 }

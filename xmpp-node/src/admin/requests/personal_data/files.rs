@@ -1,15 +1,17 @@
-//! The requests `list_files` and `read_file`. They also serve the files of a user whose erasure is
-//! pending, which no URL does.
+//! The requests `list_files`, `list_left_files` and `read_file`. They also serve the files of a
+//! user whose erasure is pending, which no URL does.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use xmpp_core::modules::store::{self, Failure, RowId};
+use xmpp_core::modules::references::{self, Subject};
+use xmpp_core::modules::store::{self, Collection, Failure, Row, RowId};
 use xmpp_core::modules::upload::{self, FileId, Head, PART_BYTES};
+use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErrorCode, FilePage, FilePart, ListedFile, Secret};
 use xmpp_node_api::time::Timestamp;
 
-use crate::admin::requests::deletion::files::{file_head, file_id};
-use crate::admin::requests::deletion::not_found;
+use crate::admin::requests::deletion::files::{file_head, file_id, owners};
+use crate::admin::requests::deletion::{not_found, stored_rows};
 use crate::admin::requests::export::{invalid_page, no_store, rows_after};
 use crate::admin::requests::rooms::normalised;
 use crate::admin::requests::state::Reader;
@@ -47,15 +49,7 @@ pub(crate) async fn list_files(
     for _ in 0..MAX_LISTED_PAGES {
         let (rows, next) = rows_after(store, collection, after, cursor).await?;
         let router = state.router();
-        files.extend(rows.iter().filter_map(|row| {
-            let (url, head) = upload::file_in(&router, collection, row)?;
-            Some(ListedFile {
-                url: Secret::new(url),
-                name: head.name,
-                bytes: head.size,
-                time: Timestamp::from_unix_ms(row.id.time),
-            })
-        }));
+        files.extend(rows.iter().filter_map(|it| listed(&router, collection, it)));
 
         after = next;
         if after.is_none() {
@@ -65,6 +59,49 @@ pub(crate) async fn list_files(
 
     let next = after.map(|it| it.to_string());
     Ok(FilePage { files, next })
+}
+
+pub(crate) async fn list_left_files(
+    state: &Reader,
+    store: &Store,
+    after: Option<&str>,
+) -> Result<FilePage, AdminError> {
+    let after = after.map(str::parse::<RowId>).transpose();
+    let after = after.map_err(|()| invalid_page())?;
+    if references::left_behind(&state.router()).files == 0 {
+        return Ok(FilePage::default());
+    }
+
+    let list = Subject::LeftBehind.collection(&state.router());
+    let cursor = store::journal(&state.router()).last();
+    let (rows, next) = rows_after(store, list, after, cursor).await?;
+    let ids = Vec::from_iter(rows.iter().filter_map(references::file_of_task));
+    let owners = owners(state, ids.iter().copied().collect());
+
+    let mut files = Vec::new();
+    for id in ids {
+        let query = id.head_query();
+        let collection = query.collection;
+        for row in stored_rows(state, store, query).await?.rows {
+            let found = listed(&state.router(), collection, &row);
+            let owner = owners.get(&id).map(ToString::to_string);
+            files.extend(found.map(|it| ListedFile { owner, ..it }));
+        }
+    }
+    let next = next.map(|it| it.to_string());
+    Ok(FilePage { files, next })
+}
+
+/// The file whose head is in this row.
+fn listed(router: &Router, collection: Collection, row: &Row) -> Option<ListedFile> {
+    let (url, head) = upload::file_in(router, collection, row)?;
+    Some(ListedFile {
+        url: Secret::new(url),
+        name: head.name,
+        bytes: head.size,
+        time: Timestamp::from_unix_ms(row.id.time),
+        owner: None,
+    })
 }
 
 pub(crate) async fn read_file(

@@ -1,11 +1,12 @@
 //! The requests `export_room_messages` and `erase_room_messages`.
 //!
-//! No index has the authors of room messages, so both read all archives of rooms. They rest for as
-//! long as each page has taken, so that stanzas come first. An erasure reads each archive
-//! backwards, because it announces only the newest [`MAX_NOTICES`] messages one by one.
+//! Both read the archives in which the index has seen the user write. They rest for as long as each
+//! page has taken, so that stanzas come first. An erasure reads each archive backwards, because it
+//! announces only the newest [`MAX_NOTICES`] messages one by one.
 //!
 //! Bounds: a request ends after [`MAX_STEP_TIME`], or with [`PAGE_BYTES`] of messages.
 
+use std::cell::OnceCell;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
@@ -13,28 +14,27 @@ use xmpp_core::jid::BareJid;
 use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::archive::{self, FoundMessage, References};
 use xmpp_core::modules::store::{self, Collection, Failure, Page, Query, Row, RowId, time_of_day};
-use xmpp_core::modules::{abuse, incarnation, offload, transfer};
-use xmpp_core::router::Level;
+use xmpp_core::modules::{abuse, offload, transfer};
+use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::transfer::{Exported, Message, Record, RecordData};
 use xmpp_node_api::admin::{AdminError, ErasedMessages, ErrorCode};
 use xmpp_node_api::time::Timestamp;
 
-use super::author::{Author, OccupantIds, is_unknown};
+use super::archives::Archives;
+use super::author::{Author, OccupantIds, named_author};
 use crate::admin::requests::deletion::messages::archived_row;
 use crate::admin::requests::export::{PAGE_BYTES, invalid_page, no_store, rows_after};
-use crate::admin::requests::paging::sees;
-use crate::admin::requests::rooms::normalised;
+use crate::admin::requests::paging::{STEP_ENTRIES, sees};
 use crate::admin::requests::state::{Reader, Writer};
-use crate::admin::requests::users::lists::show_user;
-use crate::auth::domains::address;
 use crate::store::Store;
 
-const MAX_STEP_TIME: Duration = Duration::from_secs(2);
+pub(super) const MAX_STEP_TIME: Duration = Duration::from_secs(2);
 const MAX_NOTICES: usize = 100;
 
 /// A pass over all rooms for the messages of one user.
 struct Scan<'a> {
     author: Author,
+    archives: Archives,
     /// The number of other, removed users who have had the name.
     other_holders: usize,
     /// The pass reads only the rooms of this application.
@@ -68,6 +68,31 @@ impl Scan<'_> {
         !self.is_done && self.began.elapsed() < MAX_STEP_TIME
     }
 
+    /// Whether a room's archive or its history in memory may have a message of the user.
+    fn concerns(&self, router: &Router, room: BareJid<'_>) -> bool {
+        let ids = OnceCell::new();
+        let has_id =
+            |text: &[u8]| (ids.get_or_init(|| self.author.ids(router, room))).may_be_in(text);
+        sees(self.caller, router, room.domain())
+            && (transfer::archive_of(router, room).is_some_and(|it| self.archives.has(it))
+                || FoundMessage::any_in_history(router, room, has_id))
+    }
+
+    /// Moves on to the next room that concerns the user, or else past some others. Returns whether
+    /// it has found one.
+    fn next_room(&mut self, router: &Router) -> bool {
+        let mut last = None;
+        let rooms = router.rooms_after(&self.room).take(STEP_ENTRIES);
+        let mut rooms = rooms.map(|(room, _)| room).inspect(|it| last = Some(*it));
+        let is_found = rooms.any(|it| self.concerns(router, it));
+        drop(rooms);
+
+        self.is_done = last.is_none();
+        self.room = last.map(|it| it.to_string()).unwrap_or_default();
+        self.erased = 0;
+        is_found
+    }
+
     /// The `after` of the next request. No bare JID has a space.
     fn next(&self) -> Option<String> {
         let row = self.row.map(|it| it.to_string()).unwrap_or_default();
@@ -82,7 +107,7 @@ pub(crate) async fn export_room_messages(
     after: Option<&str>,
     caller: Option<&Application>,
 ) -> Result<Exported, AdminError> {
-    let mut scan = begin_scan(state, user, after, caller).await?;
+    let mut scan = begin_scan(state, store, user, after, caller).await?;
     let mut records = Vec::new();
     let mut bytes = 0;
 
@@ -110,7 +135,7 @@ pub(crate) async fn erase_room_messages(
     caller: Option<&Application>,
 ) -> Result<ErasedMessages, AdminError> {
     state.require_level(Level::AUTHOR_ERASURE)?;
-    let mut scan = begin_scan(state, user, after, caller).await?;
+    let mut scan = begin_scan(state, store, user, after, caller).await?;
     scan.backwards = true;
     let mut messages = 0;
 
@@ -154,8 +179,25 @@ pub(crate) async fn erase_room_messages(
     })
 }
 
+/// Gives `take` each message that a user has written in a room.
+pub(in crate::admin::requests) async fn visit_room_messages(
+    state: &Reader,
+    store: &Store,
+    user: (&str, Option<u32>),
+    mut take: impl FnMut(FoundMessage) + Send,
+) -> Result<(), AdminError> {
+    let mut scan = begin_scan(state, store, user, None, None).await?;
+    while !scan.is_done {
+        let written = next_written(state, store, &mut scan).await?;
+        let found = written.into_iter().filter_map(|it| it.content);
+        found.for_each(&mut take);
+    }
+    Ok(())
+}
+
 async fn begin_scan<'a>(
     state: &Reader,
+    store: &Store,
     (name, former): (&str, Option<u32>),
     after: Option<&str>,
     caller: Option<&'a Application>,
@@ -170,6 +212,7 @@ async fn begin_scan<'a>(
     let erased = position.next().map_or(Ok(0), str::parse);
 
     Ok(Scan {
+        archives: Archives::of(state, store, &author).await?,
         author,
         other_holders,
         caller,
@@ -182,40 +225,6 @@ async fn begin_scan<'a>(
         began: Instant::now(),
         page_began: Instant::now(),
     })
-}
-
-/// The user whom a request names, and the number of other, removed holders of the name.
-async fn named_author(
-    state: &Reader,
-    name: &str,
-    former: Option<u32>,
-) -> Result<(Author, usize), AdminError> {
-    let jid = normalised("name", &address(name, state.first_domain()))?;
-    let present = show_user(state, name).await;
-
-    let router = state.router();
-    let removed = incarnation::removed_holders(&router, jid.as_str());
-    let skipped = match (former, present) {
-        (Some(_), Ok(_)) if removed == 0 => {
-            let text = format!("former: {jid} exists, and no user of this name was removed");
-            return Err(AdminError::invalid(text).with_fix("omit it to select the present user"));
-        }
-        (Some(former), _) => former.checked_sub(1),
-        (None, Ok(_)) => return Ok((Author::Present(jid), removed)),
-        (None, Err(error)) if removed == 0 => return Err(error),
-        (None, Err(_)) => Some(0),
-    };
-
-    let names =
-        skipped.and_then(|it| incarnation::former_names(&router, jid.as_str(), it as usize));
-    let names = names.ok_or_else(|| {
-        let text = format!(
-            "former: must be from 1 to {}, the number of removed users of this name",
-            removed.max(1)
-        );
-        AdminError::invalid(text)
-    })?;
-    Ok((Author::Removed(names), removed.saturating_sub(1)))
 }
 
 /// The next page of an archive in the direction of the scan, and the position after it.
@@ -255,18 +264,17 @@ async fn next_written(
     store: &Store,
     scan: &mut Scan<'_>,
 ) -> Result<Vec<Written>, AdminError> {
+    while scan.row.is_none() && !scan.next_room(&state.router()) {
+        if scan.is_done {
+            return Ok(Vec::new());
+        }
+        tokio::task::yield_now().await;
+    }
     sleep(scan.page_began.elapsed()).await;
     scan.page_began = Instant::now();
 
     let (archive, occupant_ids, cursor) = {
         let router = state.router();
-        if scan.row.is_none() {
-            let next = router
-                .rooms_after(&scan.room)
-                .find(|(it, _)| sees(scan.caller, &router, it.domain()));
-            scan.room = next.map(|(jid, _)| jid.to_string()).unwrap_or_default();
-            scan.erased = 0;
-        }
         let Some(room) = BareJid::of(&scan.room) else {
             scan.is_done = true;
             return Ok(Vec::new());
@@ -294,7 +302,7 @@ async fn next_written(
     let all = rows.iter().zip(&references);
     let unknown = all
         .clone()
-        .filter(|(row, it)| is_unknown(it, row) && content(row).is_some());
+        .filter(|(row, it)| it.lacks_author(row) && content(row).is_some());
     scan.unknown += unknown.count() as u64;
 
     let own: Vec<_> = {
@@ -359,7 +367,7 @@ async fn unarchived(
     Ok(written)
 }
 
-fn exported(message: FoundMessage) -> Message {
+pub(super) fn exported(message: FoundMessage) -> Message {
     Message {
         stanza: message.xml().to_owned(),
         time: Timestamp::from_unix_ms(time_of_day(message.time)),

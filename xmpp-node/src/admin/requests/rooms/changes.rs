@@ -13,7 +13,7 @@ use xmpp_transfer::rooms::switches;
 pub(super) use xmpp_transfer::rooms::{affiliation, changed};
 
 use super::privacy::{
-    default_to_private, is_conference, is_for_everybody, is_for_members, keep_open,
+    default_to_private, is_conference, is_for_everybody, is_for_members, is_open, keep_open,
 };
 use super::{any_address, room_name, unknown_room};
 use crate::admin::requests::access::changes::{Affected, Watch, access_changes, watch};
@@ -65,9 +65,13 @@ pub(crate) async fn create_room(
     }
 
     let excluded = excluded_members(&state.router(), &room, &named);
+    let mut consequences = access_changes(state, watch).await;
+    for change in &mut consequences.access {
+        change.created_open = is_open(&state.router(), &room);
+    }
     Ok(RoomChanged {
         excluded,
-        consequences: access_changes(state, watch).await,
+        consequences,
         ..RoomChanged::default()
     })
 }

@@ -2,8 +2,10 @@
 
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::retention::{self, Command};
+use xmpp_core::modules::store::Content;
+use xmpp_core::modules::{archive, erasure};
 use xmpp_core::router::{ConfigureError, Level, Router};
-use xmpp_node_api::admin::{AdminError, RoomErasure};
+use xmpp_node_api::admin::{AdminError, ErasureTarget, RoomErasure, Warning};
 
 use super::{known_room, unknown_room};
 use crate::admin::requests::state::ProposalError::Refused;
@@ -24,13 +26,30 @@ pub(crate) async fn set_room_retention(
     state: &Writer,
     name: &str,
     days: Option<u32>,
-) -> Result<(), AdminError> {
+) -> Result<Vec<Warning>, AdminError> {
     let room = room_address(&state.router(), name)?;
     // The default needs no level.
-    if days.is_none() && state.router().level() < Level::ROOM_RETENTION {
-        return Ok(());
+    if days.is_some() || state.router().level() >= Level::ROOM_RETENTION {
+        change_history(state, name, Command::SetRoom(room, days)).await?;
     }
-    change_history(state, name, Command::SetRoom(room, days)).await
+
+    let shorter = cluster_days(&state.router()).filter(|it| days.is_none_or(|own| own > *it));
+    let warning = |days| {
+        let erased = ErasureTarget::Archive { days }.described();
+        let text = format!("the cluster's retention still erases {erased}, also in this room");
+        Warning { text, fix: None }
+    };
+    Ok(shorter.map(warning).into_iter().collect())
+}
+
+/// The days after which the messages of a room are erased or hidden.
+pub(super) fn kept_days(router: &Router, room: BareJid<'_>) -> Option<u32> {
+    let own = retention::room_days(router, room);
+    own.into_iter().chain(cluster_days(router)).min()
+}
+
+fn cluster_days(router: &Router) -> Option<u32> {
+    erasure::pending_retention(router, Content::Messages).or_else(|| archive::settings(router).days)
 }
 
 pub(crate) async fn clear_room(state: &Writer, name: &str) -> Result<(), AdminError> {

@@ -13,6 +13,12 @@ pub(crate) fn is_undecided(router: &Router, room: &str) -> bool {
     router.room(room).is_some_and(muc::Room::is_undecided)
 }
 
+/// Whether everybody can read a room.
+pub(crate) fn is_open(router: &Router, room: &str) -> bool {
+    let settings = router.room(room).map(|it| &it.settings);
+    settings.is_some_and(|it| !it.members_only && it.password.is_empty())
+}
+
 /// Whether the room with this name is one of Jitsi's, or would be.
 pub(super) fn is_conference(router: &Router, room: &str) -> bool {
     let jid = router.room_jid(room);
@@ -28,8 +34,8 @@ pub(super) async fn keep_open(state: &Writer, room: &str) -> Result<(), AdminErr
     Ok(state.propose(&command).await?)
 }
 
-/// Makes those of the new rooms of a group private that are undecided.
-pub(crate) async fn close_for_group(state: &Writer, rooms: &[Jid]) -> Result<(), AdminError> {
+/// Makes those of the rooms of a group or an invitation private that are undecided.
+pub(crate) async fn close_for_members(state: &Writer, rooms: &[Jid]) -> Result<(), AdminError> {
     let mut settings = RoomSettings::default();
     default_to_private(&mut settings);
 

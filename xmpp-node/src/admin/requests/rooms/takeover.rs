@@ -8,7 +8,7 @@ use xmpp_node_api::admin::{
     AdminError, AffiliationName, Affiliations, RoomChanged, RoomSettings, Warning,
 };
 
-use super::changes::{excluded_members, is_group_member, put_room, watch_room};
+use super::changes::{affiliation, excluded_members, is_group_member, put_room, watch_room};
 use super::privacy::{
     default_to_private, is_for_everybody, is_for_members, is_undecided, keep_open,
 };
@@ -40,6 +40,7 @@ pub(crate) async fn set_room(
         settings.persistent = Some(true);
     }
 
+    let replaced = replaced_affiliations(&state.router(), &room, affiliations);
     let watch = watch_room(state, &room, &settings, affiliations, caller);
     let named = put_room(state, name, false, &settings, affiliations, bookmark);
     let named = named.await?;
@@ -58,6 +59,7 @@ pub(crate) async fn set_room(
     let effects = effects.unwrap_or_default();
 
     let mut consequences = access_changes(state, watch).await;
+    consequences.warn(replaced);
     if caller.is_some() {
         // The comparison omits the users whom an application may not see.
         let staying = named.iter().filter(|(address, it)| {
@@ -76,6 +78,34 @@ pub(crate) async fn set_room(
         temporary: effects.temporary && settings.persistent.is_none(),
         ..effects
     })
+}
+
+/// The warnings for those who seem to be added, but lose a rank or a ban by that.
+fn replaced_affiliations(router: &Router, room: &str, wanted: &Affiliations) -> Vec<Warning> {
+    let Some(listed) = router.room(room).map(|it| &it.affiliations) else {
+        return Vec::new();
+    };
+    let owners = listed.values().filter(|it| **it == Affiliation::Owner);
+    let has_one_owner =
+        owners.count() == 1 && !wanted.values().any(|it| *it == AffiliationName::Owner);
+
+    let warning = |(typed, new): (&String, &AffiliationName)| {
+        let address = router.parse_jid(typed).ok()?.to_string();
+        let new = Some(affiliation(*new)).filter(|it| *it >= Affiliation::Member)?;
+        let before = match *listed.get(&address)? {
+            Affiliation::Outcast => "banned",
+            old if old <= new => return None,
+            Affiliation::Owner if has_one_owner => "the only owner",
+            Affiliation::Owner => "an owner",
+            _ => "an admin",
+        };
+        let text = format!(
+            "{address} was {before}, and becomes {} instead",
+            new.as_str()
+        );
+        Some(Warning { text, fix: None })
+    };
+    wanted.iter().filter_map(warning).collect()
 }
 
 /// Whether a change makes a temporary room members-only. Conferences must end when they are

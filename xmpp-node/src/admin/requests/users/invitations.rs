@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use xmpp_base::security::sealing;
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::applications::Application;
+use xmpp_core::modules::applications::{self, Application};
 use xmpp_core::modules::invitations::{
     self, Command, DEFAULT_SECONDS, Invitation, Kind, MAX_ADMINISTRATOR_INVITATIONS, Maker,
     TokenHash,
@@ -13,8 +13,8 @@ use xmpp_core::modules::invitations::{
 use xmpp_core::modules::shared_roster::Membership;
 use xmpp_core::router::{ConfigureError, Router};
 use xmpp_node_api::admin::{
-    AdminError, ErrorCode, InvitationKind, InvitationLink, Secret, UserInvitation, UserInvitations,
-    Warning,
+    AdminError, ErrorCode, InvitationKind, InvitationLink, RoomChanged, Secret, UserInvitation,
+    UserInvitations, Warning,
 };
 use xmpp_node_api::shell::word;
 use xmpp_node_api::time::Timestamp;
@@ -23,11 +23,13 @@ use super::changes::membership;
 use super::lists::show_user;
 use super::warnings::warnings_of_name;
 use super::{confusable_name, exists, user_name};
+use crate::admin::requests::access::changes::{Affected, access_changes, watch};
 use crate::admin::requests::domains::unknown_domain;
 use crate::admin::requests::erasure::require_in_service;
 use crate::admin::requests::groups::changes::{require_admitted, require_capacity, suitable_rooms};
 use crate::admin::requests::groups::warnings::of_memberships;
 use crate::admin::requests::rooms::normalised;
+use crate::admin::requests::rooms::privacy::{close_for_members, is_undecided};
 use crate::admin::requests::self_service::require_multi_use;
 use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::{Reader, Writer};
@@ -88,6 +90,7 @@ pub(crate) async fn invite_user(
     let mut warnings = warnings_of_name(state, address.as_str(), None, caller);
     warnings.extend(of_memberships(&state.router(), address.domain(), groups));
 
+    let rooms = welcome.rooms.clone();
     let created = create_invitation(
         state,
         field,
@@ -99,7 +102,38 @@ pub(crate) async fn invite_user(
     );
     let mut link = created.await?;
     link.warnings.extend(warnings);
+    link.warnings
+        .extend(close_rooms(state, &rooms, caller).await?);
     Ok(link)
+}
+
+/// Makes the undecided rooms of an invitation private, as any other first member does.
+async fn close_rooms(
+    state: &Writer,
+    rooms: &[Jid],
+    caller: Option<&Application>,
+) -> Result<Vec<Warning>, AdminError> {
+    let wants_privacy =
+        caller.is_none_or(|it| applications::has_private_rooms(&state.router(), &it.name));
+    let mut closed = rooms.to_vec();
+    closed.retain(|it| wants_privacy && is_undecided(&state.router(), it.as_str()));
+
+    let affected = Affected {
+        rooms: closed.iter().map(Jid::to_string).collect(),
+        all_users: true,
+        ..Affected::default()
+    };
+    let watch = watch(state, affected, caller);
+    close_for_members(state, &closed).await?;
+
+    let private = RoomChanged {
+        private: true,
+        ..RoomChanged::default()
+    };
+    let mut warnings = Vec::from_iter(closed.iter().flat_map(|it| private.warnings(it.as_str())));
+    let losses = access_changes(state, watch).await.access_changes();
+    warnings.extend(losses.into_iter().map(|text| Warning { text, fix: None }));
+    Ok(warnings)
 }
 
 pub(crate) async fn reset_password(

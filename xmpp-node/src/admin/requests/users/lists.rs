@@ -54,10 +54,13 @@ pub(crate) async fn find_users(
                 accounts::account(router, jid.as_str()).is_some_and(|it| it.disabled.is_some())
             }
         };
-        let membership = std::iter::once_with(|| shared_roster::membership(router, jid.as_str()));
-        let texts = membership
-            .flatten()
-            .flat_map(|it| it.groups.iter().chain([&it.name]));
+        let texts = std::iter::once_with(|| {
+            let name = shared_roster::membership(router, jid.as_str()).map(|it| &it.name);
+            let own = shared_roster::groups_of(router, jid.as_str()).chain(name);
+            own.map(String::as_str)
+                .chain(groups::common_group(router, jid))
+        });
+        let texts = texts.flatten();
         let is_listed = !user.is_temporary() && sees(caller, router, jid.domain());
         (has_state && is_listed && filter.fits(jid, texts))
             .then(|| details(router, jid, user, &members))

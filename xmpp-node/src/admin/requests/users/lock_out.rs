@@ -6,7 +6,7 @@ use xmpp_node_api::admin::{AdminError, Secret};
 use xmpp_node_api::shell::word;
 
 use super::lists::{show_user, unknown_user};
-use super::sealed_credentials;
+use super::{holder_of, sealed_credentials};
 use crate::admin::requests::rooms::normalised;
 use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::Writer;
@@ -23,6 +23,11 @@ pub(crate) async fn lock_out_user(
         .is_none_or(|it| it.directory.is_none() && it.settings.passwords);
     let credentials = match password {
         Some(password) if has_only_passwords => {
+            if holder_of(state, user.as_str(), &password).await.is_some() {
+                let text =
+                    "password: is the present one, with which every device could log in again";
+                return Err(AdminError::invalid(text).with_fix("choose another password"));
+            }
             Some(sealed_credentials(state, user.as_str(), &password).await?)
         }
         Some(_) => {

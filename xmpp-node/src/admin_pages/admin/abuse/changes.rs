@@ -5,14 +5,16 @@ use axum::routing::get;
 use bytesize::ByteSize;
 use maud::html;
 use xmpp_admin_pages::page::{rows, when};
-use xmpp_node_api::admin::{AdminError, ErasureScope, MAX_ERASURE_TARGETS, Request, Secret, call};
+use xmpp_node_api::admin::{
+    AdminError, ErasedMessage, ErasureScope, MAX_ERASURE_TARGETS, Request, Secret, call,
+};
 
-use super::{SECTION, find};
+use super::{SECTION, files, find};
 use crate::admin_pages::admin::form::{Form, Kind, WHOLE_DOMAIN, invalid};
 use crate::admin_pages::admin::parts::{count, text};
 use crate::admin_pages::admin::{Admin, Dialog, Page, Routes};
 
-/// The most rooms or files that a dialog names.
+/// The most rooms that a dialog names.
 const MAX_NAMED_ITEMS: usize = 20;
 
 pub(super) fn routes() -> Routes {
@@ -23,6 +25,15 @@ pub(super) fn routes() -> Routes {
 }
 
 async fn message(admin: Admin, mut form: Form) -> Page {
+    let scope = ErasureScope {
+        message: Some(ErasedMessage {
+            owner: form.trimmed("owner"),
+            id: form.trimmed("id"),
+            for_everyone: form.is_checked("for_everyone"),
+        }),
+        ..ErasureScope::default()
+    };
+    admin.announce(&mut form, scope).await?;
     let request = |form: &Form| {
         Ok(Request::DeleteMessage {
             owner: form.trimmed("owner"),
@@ -38,25 +49,16 @@ async fn message(admin: Admin, mut form: Form) -> Page {
     let message = found
         .find(|it| it.id == form.trimmed("id"))
         .ok_or_else(|| invalid("id", "the message was not found"))?;
-    let mut files = Vec::new();
-    let links = message
-        .text
-        .split_whitespace()
-        .filter(|it| it.contains("://"));
-    for link in links.take(MAX_NAMED_ITEMS) {
-        let url = Secret::new(link.to_owned());
-        // Most links are no uploads.
-        files.extend(admin.request(call::ShowFile { url }).await.ok());
-    }
 
     let fields = html! {
         (form.hidden("owner")) (form.hidden("id"))
         (rows([("Archive", text(form.get("owner"))), ("Time (UTC)", when(message.time)), ("From", text(&message.from)), ("Text", text(&message.text))]))
-        @for file in &files {
-            p.note { "The file " strong { (text(&file.name)) } " is deleted too, if it was uploaded for this message and its author has not shared it elsewhere." }
+        @if !message.files.is_empty() {
+            p { "The message names these files. Each is deleted too, unless another message still names it:" }
+            (files(&message))
         }
-        p { "This cannot be undone." }
-        (form.field(Kind::Checkbox, "for_everyone", "Delete for everyone", "Also deletes the other party's copy, and tells apps to remove the message."))
+        p { "Other versions of an edited message go too, with their files. This cannot be undone." }
+        (form.field(Kind::Checkbox, "for_everyone", "Delete for everyone", "Tells apps to remove the message. In a direct chat, it also deletes the other party's copy."))
     };
     let dialog = Dialog::new(SECTION, "Delete this message?", "Delete the message");
     admin.dialog(&form, dialog.destructive(), fields)
@@ -64,9 +66,12 @@ async fn message(admin: Admin, mut form: Form) -> Page {
 
 async fn file(admin: Admin, mut form: Form) -> Page {
     let url = Secret::new(form.trimmed("url"));
-    let request = Request::DeleteFile { url: url.clone() };
-    if form.is_checked("confirmed") && admin.confirm(&mut form, request).await? {
-        return admin.done(&form, SECTION, "The file was deleted.");
+    let request = |_: &Form| Ok(call::DeleteFile { url: url.clone() });
+    if form.is_checked("confirmed")
+        && let Some(file) = admin.answer(&mut form, request).await?
+    {
+        let report = format!("The file was deleted. Erased: {}.", ByteSize(file.bytes));
+        return admin.done(&form, SECTION, &report);
     }
 
     let Some(file) = admin
@@ -92,7 +97,7 @@ async fn file(admin: Admin, mut form: Form) -> Page {
 
 /// The creator that a form names, and the rooms of that creator.
 async fn created(admin: &Admin, form: &Form) -> Result<(String, Vec<String>), AdminError> {
-    let creator = form.address("creator", &admin.first_domain().await?)?;
+    let creator = form.address("creator", &admin.domains().await?)?;
     let request = call::ListCreatedRooms {
         creator: creator.clone(),
     };
@@ -113,16 +118,14 @@ async fn rooms(admin: Admin, mut form: Form) -> Page {
     };
 
     form.bind(&rooms);
-    let erased = match rooms.len() <= MAX_ERASURE_TARGETS {
-        true => {
-            let scope = ErasureScope {
-                targets: Vec::new(),
-                rooms: rooms.clone(),
-            };
-            admin.erased(scope).await?
-        }
-        false => html! { p { "This permanently erases the rooms and their archives." } },
-    };
+    let is_measured = rooms.len() <= MAX_ERASURE_TARGETS;
+    if is_measured {
+        let scope = ErasureScope {
+            rooms: rooms.clone(),
+            ..ErasureScope::default()
+        };
+        admin.announce(&mut form, scope).await?;
+    }
     let fields = html! {
         (form.hidden("creator")) (form.hidden(WHOLE_DOMAIN)) input type="hidden" name="confirmed" value="on";
         p { (text(&creator)) " has created " (count(rooms.len() as u64, "room")) ":" }
@@ -130,7 +133,7 @@ async fn rooms(admin: Admin, mut form: Form) -> Page {
             @for room in rooms.iter().take(MAX_NAMED_ITEMS) { li { (text(room)) } }
             @if rooms.len() > MAX_NAMED_ITEMS { li { "and " (rooms.len() - MAX_NAMED_ITEMS) " more" } }
         }
-        (erased)
+        @if !is_measured { p { "This permanently erases the rooms and their archives." } }
     };
 
     let request = Request::DestroyCreatedRooms { creator };

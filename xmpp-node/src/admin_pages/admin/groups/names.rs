@@ -23,7 +23,12 @@ impl Existing {
     pub(in crate::admin_pages::admin) async fn read(admin: &Admin) -> Result<Self, AdminError> {
         Ok(Self {
             groups: admin.request(call::ListGroups {}).await?,
-            first_domain: admin.first_domain().await?,
+            first_domain: admin
+                .domains()
+                .await?
+                .into_iter()
+                .next()
+                .unwrap_or_default(),
         })
     }
 

@@ -3,12 +3,13 @@
 use axum::routing::get;
 use maud::html;
 use xmpp_node_api::admin::{
-    AffiliationName, Affiliations, ErasureScope, Request, Room, RoomSettings,
+    AffiliationName, Affiliations, ErasureScope, ErasureSize, ErasureTarget, Request, Room,
+    RoomSettings,
 };
 
 use super::{SECTION, room, settings};
 use crate::admin_pages::admin::form::{Form, Kind, invalid};
-use crate::admin_pages::admin::parts::{about, count};
+use crate::admin_pages::admin::parts::{about, amounts, count};
 use crate::admin_pages::admin::{Admin, Dialog, Page, Routes};
 
 const AFFILIATIONS: [(&str, &str); 5] = [
@@ -31,7 +32,7 @@ pub(super) fn routes() -> Routes {
 
 async fn create(admin: Admin, mut form: Form) -> Page {
     let name = form.trimmed("name");
-    let domain = admin.first_domain().await?;
+    let domains = admin.domains().await?;
     let request = |form: &Form| {
         let is_private = form.is_checked("private");
         let is_members_only = form.is_checked("settings.members_only");
@@ -50,7 +51,7 @@ async fn create(admin: Admin, mut form: Form) -> Page {
         };
         let owner = form
             .given("affiliations")
-            .map(|_| form.address("affiliations", &domain));
+            .map(|_| form.address("affiliations", &domains));
         let owner = owner.transpose()?.map(|it| (it, AffiliationName::Owner));
         Ok(Request::CreateRoom {
             name: name.clone(),
@@ -114,7 +115,9 @@ async fn configure(admin: Admin, mut form: Form) -> Page {
     let fields = html! {
         (settings::fields(&form, &details))
         @if ends {
-            (admin.erased(ErasureScope::room(&details.room.jid)).await?)
+            @if let Some(amounts) = amounts(&admin.measure(&ErasureScope::room(&details.room.jid)).await?) {
+                p { "This permanently erases " strong { (amounts) } "." }
+            }
             (form.checkbox("confirm", "Erase the room and its archive when it is empty", false))
         }
     };
@@ -125,7 +128,7 @@ async fn configure(admin: Admin, mut form: Form) -> Page {
 async fn affiliate(admin: Admin, mut form: Form) -> Page {
     let details = room(&admin, &mut form).await?;
     let room = &details.room;
-    let domain = admin.first_domain().await?;
+    let domains = admin.domains().await?;
     let listed = details
         .affiliations
         .iter()
@@ -146,7 +149,7 @@ async fn affiliate(admin: Admin, mut form: Form) -> Page {
                 .with_fix("check who has the name, and then add an affiliation"));
         }
 
-        let address = form.address("affiliations", &domain)?;
+        let address = form.address("affiliations", &domains)?;
         let affiliation = serde_json::from_value(form.get("affiliation").into())
             .map_err(|_| invalid("affiliation", "must be one of the listed values"))?;
         let is_edited =
@@ -162,11 +165,9 @@ async fn affiliate(admin: Admin, mut form: Form) -> Page {
         })
     };
     if admin.submit(&mut form, request).await? {
-        return admin.done(
-            &form,
-            &about("/room", &room.jid),
-            "The affiliation was saved.",
-        );
+        let address = form.address("affiliations", &domains)?;
+        let report = format!("The affiliation of {address} was saved.");
+        return admin.done(&form, &about("/room", &room.jid), &report);
     }
 
     let fields = html! {
@@ -179,23 +180,33 @@ async fn affiliate(admin: Admin, mut form: Form) -> Page {
 async fn retain(admin: Admin, mut form: Form) -> Page {
     let details = room(&admin, &mut form).await?;
     let name = &details.room.jid;
-    let request = |form: &Form| {
-        let days = match form.edited("days") {
-            Some(_) => form.number("days")?,
-            None => details.archive_days,
-        };
-        Ok(Request::SetRoomRetention {
-            name: name.clone(),
-            days,
-        })
+    let days = match form.edited("days").filter(|_| form.is_sent()) {
+        Some(_) => form.number("days"),
+        None => Ok(details.archive_days),
     };
+    let request = days.map(|days| Request::SetRoomRetention {
+        name: name.clone(),
+        days,
+    });
+    if let Ok(
+        valid @ Request::SetRoomRetention {
+            days: Some(days), ..
+        },
+    ) = &request
+        && valid.validation_error().is_none()
+    {
+        let (name, days) = (name.clone(), *days);
+        let target = ErasureTarget::RoomArchive { name, days };
+        admin.announce(&mut form, target.into()).await?;
+    }
+    let request = |_: &Form| request;
     if admin.submit(&mut form, request).await? {
         return admin.done(&form, &about("/room", name), "The retention was saved.");
     }
 
     let present = details.archive_days.map(|it| it.to_string());
-    let hint = "Older messages and their files are erased at once. This cannot be undone. If it is \
-         empty, only the cluster's retention applies.";
+    let hint = "Older messages are erased, with the files that no other message names. If there are \
+         any, you first see their amount. If this is empty, only the cluster's retention applies.";
     let fields = form.setting(
         Kind::Number,
         "days",
@@ -203,25 +214,24 @@ async fn retain(admin: Admin, mut form: Form) -> Page {
         &present.unwrap_or_default(),
         hint,
     );
-    let dialog = dialog(&details.room, "Set the retention", "Save and erase").destructive();
+    let dialog = dialog(&details.room, "Set the retention", "Save").destructive();
     admin.dialog(&form, dialog, fields)
 }
 
 async fn clear(admin: Admin, mut form: Form) -> Page {
     let room = room(&admin, &mut form).await?.room;
     let name = room.jid.clone();
+    let scope = ErasureScope::room(&name);
+    let size = admin.measure(&scope).await?;
+    form.set_erasure(&scope, ErasureSize { rooms: 0, ..size });
     if admin
         .confirm(&mut form, Request::ClearRoom { name })
         .await?
     {
-        return admin.done(
-            &form,
-            &about("/room", &room.jid),
-            "The messages were erased. Their files follow in the background.",
-        );
+        return admin.done(&form, &about("/room", &room.jid), "The room was cleared.");
     }
 
-    let fields = html! { p { "This erases all messages of the room, and the files that they have shared and no other room links to. Its members and settings stay. This cannot be undone." } };
+    let fields = html! { p { "This erases all messages of the room, and the files that no other message names. Its members and settings stay. This cannot be undone." } };
     let dialog = dialog(&room, "Clear this room?", "Erase the messages").destructive();
     admin.dialog(&form, dialog, fields)
 }
@@ -229,14 +239,14 @@ async fn clear(admin: Admin, mut form: Form) -> Page {
 async fn destroy(admin: Admin, mut form: Form) -> Page {
     let room = room(&admin, &mut form).await?.room;
     let name = room.jid.clone();
+    admin.announce(&mut form, ErasureScope::room(&name)).await?;
     if admin
         .confirm(&mut form, Request::DestroyRoom { name })
         .await?
     {
         return admin.done(&form, SECTION, "The room was destroyed.");
     }
-    let erased = admin.erased(ErasureScope::room(&room.jid)).await?;
-    let fields = html! { p { "This removes " (count(room.occupants, "occupant")) " and erases the room's settings, affiliations, archive and files. This cannot be undone." } (erased) };
+    let fields = html! { p { "This removes " (count(room.occupants, "occupant")) " and erases the room's settings, affiliations and archive, and the files that no other message names. This cannot be undone." } };
     let dialog = dialog(&room, "Destroy this room?", "Destroy the room").destructive();
     admin.dialog(&form, dialog, fields)
 }

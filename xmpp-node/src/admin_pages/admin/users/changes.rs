@@ -2,7 +2,10 @@
 
 use axum::routing::get;
 use maud::html;
-use xmpp_node_api::admin::{AdminError, DisabledReason, ErasureTarget, Request, UserDetails, call};
+use xmpp_node_api::admin::{
+    AdminError, DisabledReason, ErasedAuthor, ErasureScope, ErasureTarget, Request, UserDetails,
+    call,
+};
 
 use super::personal_data::{erase_messages, export};
 use super::{SECTION, user};
@@ -54,15 +57,11 @@ fn put(form: &Form, replace: bool) -> Result<Request, AdminError> {
 async fn password(admin: Admin, mut form: Form) -> Page {
     let user = user(&admin, &mut form).await?;
     if admin.submit(&mut form, |form| put(form, true)).await? {
-        return admin.done(
-            &form,
-            &about("/user", &user.jid),
-            "The password was changed.",
-        );
+        return admin.done(&form, &about("/user", &user.jid), "The password is set.");
     }
     let fields = html! {
         @if user.directory { p.note { "This user comes from a directory. A password that you set here stops working the next time the directory verifies the user. The domain must also allow password login. For a lost device, use \"Lock out devices\"." } }
-        (form.secret_twice("password", "New password", "All devices of the user must log in again."))
+        (form.secret_twice("password", "New password", "With a new password, all devices of the user must log in again."))
     };
     let dialog = dialog(&user, "Set a password", "Set the password");
     admin.dialog(&form, dialog, fields)
@@ -264,11 +263,11 @@ async fn lock_out(admin: Admin, mut form: Form) -> Page {
 
 async fn offline(admin: Admin, mut form: Form) -> Page {
     let user = user(&admin, &mut form).await?;
-    let domain = admin.first_domain().await?;
+    let domains = admin.domains().await?;
     let request = |form: &Form| {
         let has_sender = form.given("from").is_some() || form.is_checked(WHOLE_DOMAIN);
         let from = has_sender
-            .then(|| form.address("from", &domain))
+            .then(|| form.address("from", &domains))
             .transpose()?;
         Ok(Request::DeleteOfflineMessages {
             name: user.jid.clone(),
@@ -276,11 +275,11 @@ async fn offline(admin: Admin, mut form: Form) -> Page {
         })
     };
     if admin.submit(&mut form, request).await? {
-        return admin.done(
-            &form,
-            &about("/user", &user.jid),
-            "The messages were deleted.",
-        );
+        let name = user.jid.clone();
+        let left = admin.request(call::ShowUser { name }).await?.waiting;
+        let deleted = count(user.waiting.saturating_sub(left), "offline message");
+        let report = format!("The messages were deleted. Erased: {deleted}.");
+        return admin.done(&form, &about("/user", &user.jid), &report);
     }
     let fields = html! {
         p { "The user has " strong { (count(user.waiting, "offline message")) } ". The sender of each deleted message receives an error. This cannot be undone." }
@@ -292,13 +291,23 @@ async fn offline(admin: Admin, mut form: Form) -> Page {
 
 async fn remove(admin: Admin, mut form: Form) -> Page {
     let user = user(&admin, &mut form).await?;
-    if form.is_sent()
-        && form.is_checked("erase_messages")
-        && form.validate().is_ok()
-        && let Some(fields) = erase_messages(&admin, &form, &user.jid).await?
-    {
-        let dialog = dialog(&user, "Remove this user?", "Continue").destructive();
-        return admin.dialog(&form, dialog, fields);
+    let name = user.jid.clone();
+    let mut scope = ErasureScope::from(ErasureTarget::User { name: name.clone() });
+    if form.is_checked("erase_messages") {
+        scope.author = Some(ErasedAuthor { name, former: None });
+    }
+    let mut size = admin.measure(&scope).await?;
+    form.set_erasure(&scope, size);
+
+    if form.is_sent() && scope.author.is_some() && form.validate().is_ok() {
+        let erased = erase_messages(&admin, &form, &user.jid).await?;
+        size.room_messages = Some(erased.messages);
+        form.set_erasure(&scope, size);
+        if let Some(fields) = erased.continuation(&form) {
+            form.set_erasure(&scope, admin.measure(&scope).await?);
+            let dialog = dialog(&user, "Remove this user?", "Continue").destructive();
+            return admin.dialog(&form, dialog, fields);
+        }
     }
     let request = Request::RemoveUser {
         name: user.jid.clone(),
@@ -306,16 +315,13 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
     if admin.confirm(&mut form, request).await? {
         return admin.done(&form, SECTION, "The user was removed.");
     }
-    let name = user.jid.clone();
-    let erased = admin.erased(ErasureTarget::User { name }.into()).await?;
     let names = vec![user.jid.clone()];
     let losses = admin.request(call::ListHoldings { names }).await?.losses();
     let fields = html! {
         p { "This erases the user's contacts, message archive, files and offline messages. Files that the user has shared in chats and rooms are lost to everybody; disabling the user keeps them. This cannot be undone." }
-        (erased)
         @if !losses.is_empty() { p.note { "Others are affected:" } ul { @for it in &losses { li { (text(it)) } } } }
         @if !user.roles.is_empty() { p.note { "Settings name this user as " (user.roles.join(", ")) ". Assign these roles to somebody else." } }
-        (form.checkbox("erase_messages", "Also erase the user's messages in all rooms", false))
+        (form.field(Kind::Checkbox, "erase_messages", "Also erase the user's messages in all rooms", "You see their number before that."))
         p { "To keep the data, " a href=(about("/user/disable", &user.jid)) { "disable the user" } "." }
     };
     let dialog = dialog(&user, "Remove this user?", "Remove the user").destructive();

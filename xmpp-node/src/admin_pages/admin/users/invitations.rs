@@ -124,7 +124,7 @@ async fn invite(admin: Admin, mut form: Form) -> Page {
         (form.field(Kind::Text, "display_name", "Display name", "The name by which others see the person."))
         (existing.checkboxes(&form))
         (form.field(Kind::Lines, "groups", "Other groups", "One per line. A group that does not exist is created."))
-        (form.field(Kind::Lines, "rooms", "Further rooms", "One name or address per line."))
+        (form.field(Kind::Lines, "rooms", "Further rooms", "One name or address per line. A room that is open until it gets a member becomes private."))
         (form.field(Kind::Name, "uses", "Number of people", "The default is 1. For more, the domain must allow multi-use invitations."))
         (lifetime_field(&form, "604800"))
     };

@@ -7,23 +7,49 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use xmpp_admin::connection::AdminClient;
 use xmpp_admin::progress::say;
-use xmpp_node_api::admin::{ErasedMessages, call};
+use xmpp_node_api::admin::{
+    ErasedAuthor, ErasedMessages, ErasureScope, ErasureSize, ErasureTarget, call,
+};
 use xmpp_rules::Level;
 
 use crate::commands::data::{call, with_progress};
-use crate::confirm::is_interactive;
+use crate::confirm::{described, is_interactive, note_erased};
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output, level, prompt};
 
-/// Fails if the cluster cannot erase them, and asks at a terminal.
-pub(super) async fn confirm(client: &AdminClient, name: &str, yes: bool) -> Result<(), Failure> {
+/// Fails if the cluster cannot erase them, and asks at a terminal. Returns the amount, together
+/// with that of a present user's own data.
+pub(super) async fn confirm(
+    client: &AdminClient,
+    name: &str,
+    former: Option<u32>,
+    yes: bool,
+) -> Result<Option<ErasureSize>, Failure> {
     level::require(client, "--erase-messages", Level::AUTHOR_ERASURE).await?;
 
-    if yes || !is_interactive() {
-        return Ok(());
+    let name = name.to_owned();
+    let user = ErasureTarget::User { name: name.clone() };
+    let scope = ErasureScope {
+        targets: Vec::from_iter(former.is_none().then_some(user)),
+        author: Some(ErasedAuthor {
+            name: name.clone(),
+            former,
+        }),
+        ..ErasureScope::default()
+    };
+    // The previous release cannot count them, and the erasure reports any other fault.
+    let size = client.request(call::MeasureErasure(scope)).await.ok();
+    size.into_iter().for_each(note_erased);
+
+    if !yes && is_interactive() {
+        let amounts = size.as_ref().and_then(described);
+        let amounts = amounts.map(|it| format!(". In all, this permanently erases {it}"));
+        let amounts = amounts.unwrap_or_default();
+        let warning =
+            format!("All messages that {name} has written in rooms will be erased{amounts}");
+        prompt::confirmed(&warning, "erase", "--yes")?;
     }
-    let warning = format!("All messages that {name} has written in rooms will be erased");
-    prompt::confirmed(&warning, "erase", "--yes")
+    Ok(size)
 }
 
 /// Returns their number.
