@@ -168,4 +168,6 @@ def test_an_upgrade_waits_for_approval_and_keeps_all_chat_data(bed: Bed, operato
     # The unchanged manifest keeps its defaults, and has scheduled no further erasure.
     assert cluster.xmpp("chat", "show")["upload"]["days"] == 0
     assert [it["application"]["private_rooms"] for it in cluster.xmpp("app", "list")] == [True]
-    assert [it["target"] for it in cluster.xmpp("erasure", "list")] == [{"user": {"name": "tybalt"}}]
+    # The file that no message names begins its grace period once the index is complete.
+    pending = [it["target"] for it in cluster.xmpp("erasure", "list")]
+    assert [it for it in pending if it != {"left_files": {}}] == [{"user": {"name": "tybalt"}}]

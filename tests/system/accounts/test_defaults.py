@@ -90,7 +90,8 @@ def test_the_effects_are_listed_beforehand_and_nothing_is_erased(upgraded: Upgra
 
     assert "Effect: from level 10, all applications create private rooms" in upgraded.announced
     assert "Effect" not in host.printed("cluster level")
-    assert host.ask("list_erasures", {}) == []
+    # No message names the file, so it only begins its grace period.
+    wait_until(lambda: [it["target"] for it in host.ask("list_erasures", {})] == [{"left_files": {}}], "the index is complete")
     assert upgraded.download(host, upgraded.file)[0] == 200
     wait_until(upgraded.ledger, "the members have the same state")
 

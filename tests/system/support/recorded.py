@@ -51,6 +51,9 @@ def assert_kept(released: object, now: object, path: str = "") -> None:
     elif isinstance(released, list) and isinstance(now, list) and len(released) == len(now):
         for index, pair in enumerate(zip(released, now, strict=True)):
             assert_kept(*pair, f"{path}/{index}")
+    elif path.endswith("/limits/upload/total_bytes"):
+        # The default in force follows the disks. A quota that was set has a field of its own.
+        assert (now is None) == (released is None), path
     else:
         assert now == released, path
 

@@ -154,6 +154,8 @@ class Level9Cluster(Level8Cluster):
         # The rise to level 10 schedules this, because rooms have a retention.
         if self.level < 10 <= host.status()["level"]["current"]:
             pending.remove({"room_files": {}})
+        # No message names the file, so the index of level 11 schedules this once it is complete.
+        pending = [it for it in pending if it != {"left_files": {}}]
         found = super().seen(host, file) | {"erasures": pending}
         # Whether the node has tried to reach an issuer yet depends on timing.
         for domain in found["domain list"]:

@@ -9,7 +9,7 @@ from xml.sax.saxutils import escape
 
 from raw_client.blocking import Connection
 from test_invitations import Site
-from web_chat import DOMAIN, GENERAL
+from web_chat import DOMAIN, GENERAL, PASSWORD
 from web_transcript import archive, connect
 
 
@@ -65,3 +65,9 @@ def say(site: Site, sender: str, to: str, text: str) -> None:
 def end_sessions(site: Site, user: str = "ann", node: int = 1) -> None:
     for device in site.do(node, "user", "show", user)["devices"]:
         site.do(node, "user", "end-session", user, device["resource"])
+
+
+def lock_out(site: Site, user: str) -> None:
+    """Ends the user's logins. The usual password works again afterwards."""
+    site.do(1, "user", "lock-out", user, "--yes", given="another-password")
+    site.do(1, "user", "password", user, given=PASSWORD)

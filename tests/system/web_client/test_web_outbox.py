@@ -7,7 +7,7 @@ import pytest
 from playwright.async_api import expect
 
 from test_invitations import Site
-from web_apps import bodies, end_sessions
+from web_apps import bodies, end_sessions, lock_out
 from web_chat import DOMAIN, GENERAL, NAMES, PASSWORD, TIMEOUT, TIMERS, Colleague, colleagues, team
 from web_network import Network
 from web_transcript import archive, connect
@@ -241,7 +241,7 @@ async def revoked_login(site: Site, ann: Colleague, network: Network) -> None:
     await send_unconfirmed(site, ann, network, "Arrived")
     await ann.write("Held back")
     await ann.sees("Held back")
-    site.do(1, "user", "lock-out", "ann", "--yes", given=PASSWORD)
+    lock_out(site, "ann")
     network.reset()
     await ann.is_out("Messages that the server has not confirmed: 2")
     await ann.check("ended")
@@ -296,7 +296,7 @@ async def test_the_outbox_tells_what_has_arrived(team: Site) -> None:
 
 async def test_unsent_messages_follow_a_renamed_account_until_anybody_logs_out(team: Site) -> None:
     async def is_revoked(*command: str) -> None:
-        team.do(1, "user", *command, "--yes", given=PASSWORD)
+        team.do(1, "user", *command, "--yes", given="another-password")
         network.reset()
         await ann.is_out("Messages that the server has not confirmed: 2")
 

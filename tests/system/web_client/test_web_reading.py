@@ -71,6 +71,7 @@ async def files(site: Site, ann: Colleague) -> None:
     await expect(ann.log.locator("audio")).to_have_js_property("duration", 2)
 
     await ann.attach("März <b>.pdf", b"x", "application/pdf")
+    await ann.is_settled()
     site.do(1, "abuse", "delete-file", await ann.log.get_by_role("link", name="März <b>.pdf").get_attribute("href"), "--yes")
     await ann.page.reload()
     await ann.sees("The file “März <b>.pdf” has expired or was removed.")

@@ -7,8 +7,8 @@ import pytest
 from playwright.async_api import expect
 
 from test_invitations import Site
-from web_apps import App
-from web_chat import ANN, DOMAIN, NAMES, PASSWORD, Colleague, add_room, colleagues, team
+from web_apps import App, lock_out
+from web_chat import ANN, DOMAIN, NAMES, Colleague, add_room, colleagues, team
 
 __all__ = ["team"]
 
@@ -17,14 +17,14 @@ pytestmark = pytest.mark.ceiling(300)
 
 async def lock_outs(site: Site, ann: Colleague) -> None:
     await ann.says("first secret")
-    site.do(1, "user", "lock-out", "ann", "--yes", given=PASSWORD)
+    lock_out(site, "ann")
     await ann.is_out()
     assert not re.search('first secret|"ck', await ann.stored())
 
     await ann.log_in()
     await ann.says("second secret")
     await ann.close()
-    site.do(1, "user", "lock-out", "ann", "--yes", given=PASSWORD)
+    lock_out(site, "ann")
     await ann.open()
     await ann.is_out()
     assert not re.search('second secret|"ck', await ann.stored())
