@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { messagesOf, reactionsOf } from "../src/model/messages";
 import type { Action, Address } from "../src/model/part";
 import { type Context, readLive, readRow, unwrapped } from "../src/protocol/incoming";
 import { NS } from "../src/protocol/ns";
@@ -7,6 +8,7 @@ import { encryptedStanzaFor, stanzaFor } from "../src/protocol/outgoing";
 import { saveProfile } from "../src/protocol/people";
 import { bookmarkOf, publishBookmark } from "../src/protocol/pubsub";
 import { roomNewsIn } from "../src/protocol/rooms";
+import { preparedPassword, scramName } from "../src/protocol/sasl";
 import { cleaned, parse, serialize, xml } from "../src/protocol/xml";
 
 const [ANN, BOB, ROOM] = ["ann@a.test", "bob@a.test", "room@rooms.a.test"];
@@ -94,4 +96,59 @@ test("a bookmark and a profile keep what other apps have stored", () => {
 
   const card = parse("<vCard xmlns='vcard-temp'><FN>Ann</FN><BDAY>1990</BDAY></vCard>");
   expect(serialize(saveProfile(card, { name: "Anne" }).payload)).toMatch(/1990<\/BDAY><FN>Anne</);
+});
+
+test.each([
+  ["I\u00ADX", "IX"],
+  ["\u2168", "IX"],
+  ["m\u00B2 5\u00B5", "m2 5\u03BC"],
+  ["a\u00A0b\u200Bc", "a b c"],
+  ["u\u0308ber", "\u00FCber"],
+])("the password %j is prepared as the server does it (RFC 4013)", (typed, prepared) => {
+  expect(preparedPassword(typed)).toBe(prepared);
+});
+
+test("a name is escaped for SCRAM", () => {
+  expect(scramName("a=b,c=2C@a.test")).toBe("a=3Db=2Cc=3D2C");
+});
+
+test("a reply names the author of its original (XEP-0461)", () => {
+  const reply = stanzaFor(IN_ROOM, "id", { kind: "text", body: "Friday", replyTo: "1", replyAuthor: `${ROOM}/bob` });
+  expect(reply.children).toContainEqual(xml("reply", { xmlns: NS.reply, id: "1", to: `${ROOM}/bob` }));
+});
+
+test("Monal's muting is read, and can be ended", () => {
+  const muting = `<extensions><notify xmlns='${NS.notify0}'><never/></notify></extensions>`;
+  const bookmark = bookmarkOf(parse(`<item id='${ROOM}'><conference xmlns='${NS.bookmarks}'>${muting}</conference></item>`));
+  expect(bookmark.isMuted).toBe(true);
+  expect(serialize(publishBookmark({ ...bookmark, isMuted: false }).payload)).not.toContain("<never");
+});
+
+/** The messages of a room whose occupants have sent these, with the ids 0, 1 and so on. */
+function roomWith(...said: [nick: string, content: string][]) {
+  const parts = said.map(([nick, content], at) =>
+    readRow({ id: String(at), time: at, stanza: message(`${ROOM}/${nick}`, "groupchat", content) }, IN_ROOM, CONTEXT),
+  );
+  return messagesOf(parts, { isFromStart: true });
+}
+
+const reaction = (emoji: string) => `<reactions xmlns='${NS.reactions}' id='0'><reaction>${emoji}</reaction></reactions>`;
+const RETRACTION = `<retract xmlns='${NS.retract}' id='0'/>`;
+const ATTACHMENT = `<body>link</body><attach-to xmlns='${NS.attach}' id='0'/><sources xmlns='${NS.sfs}'/>`;
+
+test("both forms of an emoji are one reaction", () => {
+  const reactions = ["\u2764", "\u2764\uFE0F", "👍", "👍\uFE0F"].map((it, at): [string, string] => [`u${at}`, reaction(it)]);
+  const counts = roomWith(["bob", "<body>tea</body>"], ...reactions).flatMap((it) => [...reactionsOf(it)]);
+  expect(counts.map(([emoji, parts]) => `${emoji} ${parts.length}`)).toEqual(["\u2764\uFE0F 2", "👍 2"]);
+});
+
+test("a file follows what is said of its announcement (XEP-0447)", () => {
+  const [file] = roomWith(["bob", ""], ["bob", ATTACHMENT], ["cyd", reaction("👍")], ["cyd", RETRACTION]);
+  expect([file?.text?.body, file?.reactions.size]).toEqual(["link", 1]);
+  expect(roomWith(["bob", ""], ["bob", ATTACHMENT], ["bob", RETRACTION])[0]?.removal).toBeDefined();
+});
+
+test("an attachment cannot take the place of another's message", () => {
+  const [text, file] = roomWith(["bob", "<body>tea</body>"], ["eve", ATTACHMENT], ["cyd", reaction("👍")]);
+  expect([text?.reactions.size, file?.reactions.size]).toEqual([1, 0]);
 });

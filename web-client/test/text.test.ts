@@ -32,6 +32,8 @@ test.each([
   ["*a* **b c** _d_ ~e~", ["strong *a*", "strong **b c**", "emphasis _d_", "strike ~e~"]],
   ["`*a* @b` @cyd.c.", ["code `*a* @b`", "mention @cyd.c"]],
   ["(https://a.test/_x_). https://a.test/A_(b)", ["link https://a.test/_x_", "link https://a.test/A_(b)"]],
+  ["[https://a.test/a] https://a.test/?b[]", ["link https://a.test/a", "link https://a.test/?b[]"]],
+  ["「https://a.test/a」 https://a.test/b。次", ["link https://a.test/a", "link https://a.test/b"]],
 ])("%s has the right decorations", (text, expected) => {
   expect(decorated(text)).toEqual(expected);
 });

@@ -111,6 +111,8 @@ class Fold {
   private readonly byRow = new Map<string, Draft>();
   private readonly byAuthorsId = new Map<string, Draft>();
   private readonly byAnyId = new Map<string, Draft>();
+  /** Anybody can claim such an id, so it counts only if no message has it. */
+  private readonly byAnnouncement = new Map<string, Draft>();
   /** The nicknames of authors whom a moderator has left a tombstone. It lacks the ids that corrections name. */
   private readonly moderated = new Set<string | undefined>();
 
@@ -129,7 +131,11 @@ class Fold {
       case "retraction":
         return remove(this.ownedBy(author, content.target), { id: part.id, byModerator: false });
       case "moderation":
-        return remove(this.byRow.get(content.target), { id: part.id, byModerator: true, reason: content.reason });
+        return remove(this.byRow.get(content.target) ?? this.byAnnouncement.get(content.target), {
+          id: part.id,
+          byModerator: true,
+          reason: content.reason,
+        });
       case "reaction":
         return react(this.named(content.target), part);
       case "receipt":
@@ -168,6 +174,7 @@ class Fold {
     message.text = part.content.kind === "text" && !message.removal ? part.content : undefined;
 
     if (part.archiveId) this.byRow.set(part.archiveId, message);
+    if (part.attachedTo && !this.byAnnouncement.has(part.attachedTo)) this.byAnnouncement.set(part.attachedTo, message);
     for (const id of [part.id, part.originId]) {
       if (!id) continue;
       this.byAuthorsId.set(JSON.stringify([part.author, id]), message);
@@ -178,11 +185,11 @@ class Fold {
 
   /** The archive's id comes first. An author could choose the same one, to divert reactions. */
   private named(id: string): Draft | undefined {
-    return this.byRow.get(id) ?? this.byAnyId.get(id);
+    return this.byRow.get(id) ?? this.byAnyId.get(id) ?? this.byAnnouncement.get(id);
   }
 
   private ownedBy(author: string, id: string): Draft | undefined {
-    const row = this.byRow.get(id);
+    const row = this.byRow.get(id) ?? this.byAnnouncement.get(id);
     return row?.original.author === author ? row : this.byAuthorsId.get(JSON.stringify([author, id]));
   }
 }

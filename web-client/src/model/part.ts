@@ -24,6 +24,8 @@ export interface Text {
   /** The id of the message that this one corrects. */
   readonly replaces?: string;
   readonly replyTo?: string;
+  /** Who has written that message. Only for other apps, some of which ignore a reply without it. */
+  readonly replyAuthor?: string;
   /** The URL of an attached file. */
   readonly file?: string;
   /** The hint of a text that stays hidden until the reader asks for it. It may be empty. */
@@ -67,6 +69,8 @@ export interface Part {
   readonly id?: string;
   readonly originId?: string;
   readonly archiveId?: string;
+  /** The id of a message without a text that has announced this file (XEP-0447). Apps refer to the file by that. */
+  readonly attachedTo?: string;
   /** In milliseconds. Unless the part comes from the archive, this is an estimate. */
   readonly time: number;
   readonly isEncrypted?: boolean;

@@ -20,13 +20,14 @@ export const FENCE = "```";
 /** More spans than this would block the page, so the rest of such a text stays plain. */
 const MAX_SPANS = 1000;
 const OPENING_FENCE = /^```([\w+#-]{0,20})$/;
+const BRACKETS = { "(": ")", "[": "]", "（": "）", "「": "」" };
 const STYLES = { "*": "strong", "**": "strong", _: "emphasis", "~": "strike" } as const;
 
 // All repetitions that can fail are bounded, so the time is linear in the length of the text.
 const SPAN = new RegExp(
   [
     /(?<!`)(?<ticks>`{1,3})(?<code>[^`]{1,1000})\k<ticks>(?!`)/,
-    /(?<![\p{L}\p{N}])(?<link>(?:https?:\/\/|xmpp:|mailto:|geo:)[^\s<>"`\p{Bidi_Control}]+)/u,
+    /(?<![\p{L}\p{N}])(?<link>(?:https?:\/\/|xmpp:|mailto:|geo:)[^\s<>"`。、，！？\p{Bidi_Control}]+)/u,
     /(?<![^\s(])(?<mention>@[\p{L}\p{N}_-]+(?:\.[\p{L}\p{N}_-]+)*)/u,
     /(?<![^\s(])(?<mark>\*\*|[*_~])(?!\k<mark>)(?<styled>\S(?:.{0,300}?\S)??)\k<mark>(?![\p{L}\p{N}])/u,
   ]
@@ -100,7 +101,8 @@ function spansOf(text: string, budget: { spans: number }): Span[] {
 
 /** What ends the sentence is no part of its link. A bracket is, if the link has opened one. */
 function withoutPunctuation(link: string): string {
-  const trailing = link.includes("(") ? ".,;:!?'" : ".,;:!?')";
+  const unopened = Object.entries(BRACKETS).flatMap(([opening, closing]) => (link.includes(opening) ? [] : closing));
+  const trailing = [...".,;:!?'", ...unopened];
   let end = link.length;
   while (trailing.includes(link.charAt(end - 1))) end--;
   return link.slice(0, end);

@@ -65,8 +65,12 @@ export class Omemo {
   async readersOf(chat: Address): Promise<string[]> {
     const { rooms, link } = this.session;
     const room = chat.kind === "room" ? rooms.get(chat.jid) : undefined;
-    if (room ? !room.canEncrypt : resourceOf(chat.jid)) throw new Problem(t("Only direct chats and private rooms can be encrypted."));
-    if (!room) return [chat.jid].filter((it) => it !== link.account);
+    if (room && !room.canEncrypt) throw new Problem(t("Only direct chats and private rooms can be encrypted."));
+    if (!room) {
+      const peer = resourceOf(chat.jid) ? rooms.occupantAt(chat.jid)?.jid : chat.jid;
+      if (!peer) throw new Problem(t("This address does not exist, or cannot be reached."));
+      return [peer].filter((it) => it !== link.account);
+    }
 
     // The users of a domain that is a member are on no list.
     const present = [...room.occupants.peek().values()].flatMap((it) => it.jid ?? []);

@@ -3,6 +3,7 @@
 import type { Address, Content, Part, Text } from "../model/part";
 import { bareOf, resourceOf } from "./jid";
 import { NS } from "./ns";
+import { occupantIdIn } from "./rooms";
 import { child, children, childText, elements, textOf, type Xml } from "./xml";
 
 export interface Context {
@@ -81,10 +82,11 @@ export function chatOf(stanza: Xml, { account, isRoom }: Context): Address | und
 
 function headOf(stanza: Xml, chat: Address, { account, hasOccupantIds }: Context): Omit<Part, "time" | "content"> {
   const { id, from = account } = stanza.attrs;
-  const ids = { id, originId: child(stanza, "origin-id", NS.stanzaId)?.attrs.id };
+  const attachedTo = child(stanza, "sources", NS.sfs) && child(stanza, "attach-to", NS.attach)?.attrs.id;
+  const ids = { id, originId: child(stanza, "origin-id", NS.stanzaId)?.attrs.id, ...(attachedTo && { attachedTo }) };
 
   if (chat.kind === "room") {
-    const occupantId = hasOccupantIds(chat.jid) ? children(stanza, "occupant-id", NS.occupantId).at(-1)?.attrs.id : undefined;
+    const occupantId = hasOccupantIds(chat.jid) ? occupantIdIn(stanza) : undefined;
     return { ...ids, author: occupantId ?? from, nick: resourceOf(from) };
   }
   if (bareOf(from) === account) return { ...ids, author: account, jid: account };
@@ -134,7 +136,7 @@ export function payloadOf(parent: Xml, replaces: string | undefined): Content {
   if (reactions?.attrs.id) {
     const emojis = children(reactions, "reaction").map(textOf);
     const plausible = emojis.filter((it) => it && it.length <= MAX_EMOJI_LENGTH);
-    return { kind: "reaction", target: reactions.attrs.id, emojis: plausible.slice(0, MAX_REACTIONS) };
+    return { kind: "reaction", target: reactions.attrs.id, emojis: plausible.slice(0, MAX_REACTIONS).map(qualified) };
   }
 
   const replyTo = child(parent, "reply", NS.reply)?.attrs.id;
@@ -145,6 +147,13 @@ export function payloadOf(parent: Xml, replaces: string | undefined): Content {
 
   const text: Text = { kind: "text", body: body || (file ?? ""), replaces, replyTo, file, spoiler: spoiler && textOf(spoiler) };
   return text.body ? text : { kind: "nothing" };
+}
+
+/** Apps differ in whether they mark a single character as an emoji, and both forms are one reaction. */
+function qualified(emoji: string): string {
+  const picture = /^(\p{Extended_Pictographic})\uFE0F?$/u.exec(emoji)?.[1];
+  if (!picture) return emoji;
+  return /\p{Emoji_Presentation}/u.test(picture) ? picture : `${picture}\uFE0F`;
 }
 
 /** Other apps copy the original into a reply (XEP-0461). That copy would outlive a retraction, and its sender could have changed it. */

@@ -2,6 +2,7 @@
 
 export const NS = {
   account: "urn:xmppcluster:web-client:0",
+  attach: "urn:xmpp:message-attaching:1",
   blocking: "urn:xmpp:blocking",
   bookmarks: "urn:xmpp:bookmarks:1",
   caps: "http://jabber.org/protocol/caps",
@@ -25,6 +26,7 @@ export const NS = {
   forward: "urn:xmpp:forward:0",
   framing: "urn:ietf:params:xml:ns:xmpp-framing",
   hints: "urn:xmpp:hints",
+  locks: "urn:xmppcluster:encryption:0",
   mam: "urn:xmpp:mam:2",
   markers: "urn:xmpp:chat-markers:0",
   moderate: "urn:xmpp:message-moderate:1",
@@ -35,6 +37,7 @@ export const NS = {
   mucRegister: "http://jabber.org/protocol/muc#register",
   mucUser: "http://jabber.org/protocol/muc#user",
   notify: "urn:xmpp:notification-settings:1",
+  notify0: "urn:xmpp:notification-settings:0",
   occupantId: "urn:xmpp:occupant-id:0",
   omemo1: "eu.siacs.conversations.axolotl",
   omemo2: "urn:xmpp:omemo:2",
@@ -56,6 +59,7 @@ export const NS = {
   sasl2: "urn:xmpp:sasl:2",
   sce: "urn:xmpp:sce:1",
   search: "jabber:iq:search",
+  sfs: "urn:xmpp:sfs:0",
   sm: "urn:xmpp:sm:3",
   spoiler: "urn:xmpp:spoiler:0",
   stanzaId: "urn:xmpp:sid:0",

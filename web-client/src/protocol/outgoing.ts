@@ -24,7 +24,7 @@ export function stanzaFor(chat: Address, id: string, action: Action): Xml {
   }
 }
 
-/** `sealed` are the elements of OMEMO, which contain the payload. Only ids of messages stay readable for the server. */
+/** `sealed` are the elements of OMEMO, which contain the payload. Only references to messages stay readable for the server. */
 export function encryptedStanzaFor(chat: Address, id: string, action: Action, sealed: readonly Xml[]): Xml {
   const hint = xml("encryption", { xmlns: NS.encryption, namespace: sealed.at(-1)?.attrs.xmlns });
   const fallback = action.kind === "text" && [xml("body", {}, "This message is encrypted with OMEMO."), besideText(chat)];
@@ -66,8 +66,9 @@ function referenceTo({ begin, end, jid }: Mention): Xml {
 export function referencesOf(action: Action): Child {
   if (action.kind !== "text") return undefined;
 
-  const { replaces, replyTo } = action;
-  return [replaces && xml("replace", { xmlns: NS.correct, id: replaces }), replyTo && xml("reply", { xmlns: NS.reply, id: replyTo })];
+  const { replaces, replyTo, replyAuthor } = action;
+  const reply = replyTo && xml("reply", { xmlns: NS.reply, id: replyTo, to: replyAuthor });
+  return [replaces && xml("replace", { xmlns: NS.correct, id: replaces }), reply];
 }
 
 export function chatState(chat: Address, state: "composing" | "active"): Xml {

@@ -1,4 +1,4 @@
-// What an account publishes (XEP-0163): bookmarks (XEP-0402), and how far each chat is read (XEP-0490).
+// What an account publishes (XEP-0163): bookmarks (XEP-0402), how far each chat is read (XEP-0490), and which are encrypted.
 
 import { submitted, type Values } from "./forms";
 import { NS } from "./ns";
@@ -58,7 +58,7 @@ export function bookmarkOf(item: Xml): Bookmark {
 
 export function publishBookmark({ jid, name, nick, password, joins, isMuted, extensions }: Bookmark): Request<void> {
   // An unchanged choice keeps the finer settings of other apps (XEP-0492).
-  const others = extensions.filter((it) => it.attrs.xmlns !== NS.notify);
+  const others = extensions.filter((it) => !isAboutNotifying(it));
   const changed = [...others, ...(isMuted ? [xml("notify", { xmlns: NS.notify }, xml("never"))] : [])];
   const stored = isMuted === extensions.some(isMuting) ? extensions : changed;
 
@@ -70,8 +70,13 @@ export function publishBookmark({ jid, name, nick, password, joins, isMuted, ext
   return publish(NS.bookmarks, jid, xml("conference", { xmlns: NS.bookmarks, name, autojoin: String(joins) }, content), PRIVATE);
 }
 
+/** Monal writes the earlier version. */
+function isAboutNotifying({ attrs }: Xml): boolean {
+  return attrs.xmlns === NS.notify || attrs.xmlns === NS.notify0;
+}
+
 function isMuting(extension: Xml): boolean {
-  return extension.attrs.xmlns === NS.notify && children(extension, "never").some((it) => !it.attrs["identity-category"]);
+  return isAboutNotifying(extension) && children(extension, "never").some((it) => !it.attrs["identity-category"]);
 }
 
 export function publishMarker(chat: string, archive: string, id: string): Request<void> {
@@ -81,4 +86,12 @@ export function publishMarker(chat: string, archive: string, id: string): Reques
 
 export function markerOf(item: Xml | undefined): string | undefined {
   return child(child(item, "displayed", NS.displayed), "stanza-id", NS.stanzaId)?.attrs.id;
+}
+
+export function publishLock(chat: string, isClosed: boolean): Request<void> {
+  return publish(NS.locks, chat, xml("lock", { xmlns: NS.locks, closed: String(isClosed) }), PRIVATE);
+}
+
+export function lockOf(item: Xml): { jid: string; isClosed: boolean } {
+  return { jid: item.attrs.id ?? "", isClosed: isTrue(child(item, "lock", NS.locks)?.attrs.closed) };
 }

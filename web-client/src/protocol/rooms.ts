@@ -24,7 +24,7 @@ export interface RoomPresence {
   readonly isSelf: boolean;
   readonly isNewRoom: boolean;
   /** Why the occupant has gone. */
-  readonly cause: "left" | "renamed" | "interrupted" | "kicked" | "banned" | "excluded" | "destroyed";
+  readonly cause: "left" | "renamed" | "interrupted" | "stopped" | "kicked" | "banned" | "excluded" | "destroyed";
   readonly reason?: string;
 }
 
@@ -44,7 +44,7 @@ const CAUSES = [
   ["307", "kicked"],
   ["321", "excluded"],
   ["322", "excluded"],
-  ["332", "destroyed"],
+  ["332", "stopped"],
 ] as const;
 
 export function joinPresence(room: string, nick: string, password: string | undefined, history: number): Xml {
@@ -60,6 +60,10 @@ export function reserveNick(room: string, nick: string): Request<void> {
   return set(room, xml("query", { xmlns: NS.register }, submitted({ FORM_TYPE: NS.mucRegister, "muc#register_roomnick": nick })));
 }
 
+export function occupantIdIn(stanza: Xml): string | undefined {
+  return children(stanza, "occupant-id", NS.occupantId).at(-1)?.attrs.id;
+}
+
 export function readRoomPresence(stanza: Xml, hasOccupantIds: boolean): RoomPresence | undefined {
   const { from = "", type } = stanza.attrs;
   const details = children(stanza, "x", NS.mucUser).at(-1);
@@ -69,7 +73,7 @@ export function readRoomPresence(stanza: Xml, hasOccupantIds: boolean): RoomPres
   const item = child(details, "item");
   const destroy = child(details, "destroy");
   const codes = children(details, "status").map((it) => it.attrs.code);
-  const id = hasOccupantIds ? children(stanza, "occupant-id", NS.occupantId).at(-1)?.attrs.id : undefined;
+  const id = hasOccupantIds ? occupantIdIn(stanza) : undefined;
   const { jid, affiliation = "none", role = "none" } = item?.attrs ?? {};
 
   return {

@@ -12,6 +12,7 @@ import { NS } from "../protocol/ns";
 import { chatState, displayedMarker, receipt } from "../protocol/outgoing";
 import { publishMarker } from "../protocol/pubsub";
 import { cleaned } from "../protocol/xml";
+import { isUnavailable } from "./archive";
 import type { Draft } from "./notes";
 import { notify, withdrawNotification } from "./notifications";
 import { inBackground, Problem } from "./problems";
@@ -59,6 +60,8 @@ export class Conversation {
   /** When the others were last told that the user is typing, unless they know that it has ended. */
   private typedAt = 0;
   private typingPause?: number;
+  /** The connection during which the archive has ended in plain text, unless an encrypted message has arrived since. */
+  private endsPlainIn?: AbortSignal;
 
   constructor(
     private readonly session: Session,
@@ -70,15 +73,22 @@ export class Conversation {
 
   /** Only the user switches it off. */
   get encrypts(): boolean {
-    return this.session.notes.get("encrypts", this.address.jid) ?? false;
+    return this.session.locks.isClosed(this.address.jid);
   }
 
   set encrypts(isOn: boolean) {
-    this.session.notes.set("encrypts", this.address.jid, isOn);
+    this.session.locks.choose(this.address.jid, isOn);
   }
 
   get canEncrypt(): boolean {
-    return this.session.hasOmemo && (this.room ? this.room.canEncrypt : !resourceOf(this.address.jid));
+    const { jid } = this.address;
+    const room = this.session.rooms.find(bareOf(jid));
+    return this.session.hasOmemo && (this.room || resourceOf(jid) ? !!room?.canEncrypt : true);
+  }
+
+  /** Whether an encrypted message would close the lock. */
+  private get isUndecided(): boolean {
+    return this.canEncrypt && !this.session.locks.hasChoice(this.address.jid);
   }
 
   get canWrite(): boolean {
@@ -87,9 +97,21 @@ export class Conversation {
 
   /** Closes the lock when the newest message is encrypted, also for other devices, unless the user has made a choice. */
   followEncryption(): void {
-    const hasChosen = this.session.notes.peek("encrypts", this.address.jid) !== undefined;
-    const newest = this.timeline.messages.value.findLast((it) => !it.removal);
-    if (newest?.isEncrypted && this.canEncrypt && !hasChosen) this.encrypts = true;
+    const isSent = ({ pending, original }: Message) => !pending.includes(original.id ?? "");
+    const newest = this.timeline.messages.value.findLast((it) => !it.removal && isSent(it));
+    if (newest?.isEncrypted && this.isUndecided) this.session.locks.follow(this.address.jid);
+  }
+
+  /** Whether the lock is closed, once the page knows the newest message. The user may have written before it was loaded. */
+  async mustEncrypt(): Promise<boolean> {
+    const { link, locks } = this.session;
+    const connection = link.signal;
+    if (this.isUndecided && this.endsPlainIn !== connection) {
+      const isEncrypted = await this.endsEncrypted().catch((error) => (isUnavailable(error) ? false : Promise.reject(error)));
+      if (!isEncrypted) this.endsPlainIn = connection;
+      else if (this.isUndecided) locks.follow(this.address.jid);
+    }
+    return this.encrypts;
   }
 
   /** An action can reach the server after the page has given it up. It must not appear as both sent and not sent. */
@@ -114,8 +136,7 @@ export class Conversation {
     const former = conversations.get({ kind: "direct", jid });
     await former.followRename(earlier);
     const wasEncrypted = notes.peek("encrypts", jid) ?? (await former.endsEncrypted());
-    const hasChosen = notes.peek("encrypts", this.address.jid) !== undefined;
-    if (wasEncrypted && this.canEncrypt && !hasChosen) this.encrypts = true;
+    if (wasEncrypted && this.isUndecided) this.session.locks.follow(this.address.jid);
     notes.set("former", this.address.jid, jid);
   }
 
@@ -140,6 +161,11 @@ export class Conversation {
   jidOf({ jid, author, nick }: Part): string | undefined {
     const occupant = this.room?.occupants.value.get(nick ?? "");
     return jid ?? (occupant?.author === author ? occupant.jid : undefined);
+  }
+
+  /** The address by which apps know an author in this chat. */
+  addressOf({ author, nick }: Part): string {
+    return this.room ? [this.room.jid, ...(nick ? [nick] : [])].join("/") : author;
   }
 
   nameOf(part: Part): string {
@@ -167,14 +193,15 @@ export class Conversation {
     // No app would show the text.
     const corrected = refers?.as === "correction" ? this.timeline.messages.peek().find((it) => it.key === refers.key) : undefined;
     if (corrected?.removal) throw new Problem(t("This message was deleted."));
+    if (corrected?.text?.body === draft) return;
 
     const references = refers?.as === "correction" ? { replaces: refers.id, replyTo: refers.replyTo } : { replyTo: refers?.id };
-    await this.act({ kind: "text", body: draft, ...references }, refers?.isEncrypted);
+    await this.act({ kind: "text", body: draft, ...references, replyAuthor: refers?.replyAuthor }, refers?.isEncrypted);
   }
 
   attach(file: File, refers: Draft["refers"]): Promise<void> {
     const replyTo = refers?.as === "reply" ? refers.id : undefined;
-    return this.act({ kind: "text", body: cleaned(file.name), replyTo }, refers?.isEncrypted, file);
+    return this.act({ kind: "text", body: cleaned(file.name), replyTo, replyAuthor: refers?.replyAuthor }, refers?.isEncrypted, file);
   }
 
   /** Why the user cannot react to a message. A read-only room may admit reactions, but only those that it can read. */
@@ -242,6 +269,8 @@ export class Conversation {
     this.showTyping(part, isTyping);
     if (content.kind === "nothing") return;
     if (content.kind === "receipt") return this.timeline.add(part, false);
+
+    if (part.isEncrypted || content.kind === "unreadable") this.endsPlainIn = undefined;
 
     const isArchived = this.isArchived(part);
     const isNotice = !!this.room && !part.nick && content.kind === "text";

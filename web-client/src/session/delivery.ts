@@ -31,6 +31,10 @@ export async function deliver(session: Session, given: Entry, signal: AbortSigna
 
   let entry = given;
   if (entry.chat.kind === "room") await unlessAborted(rooms.get(entry.chat.jid).entered(), signal);
+  const isOpenText = !entry.isEncrypted && !entry.attempt && hasContent(entry);
+  if (isOpenText && (await unlessAborted(session.conversations.get(entry.chat).mustEncrypt(), signal))) {
+    entry = await update({ isEncrypted: true, stanza: undefined });
+  }
   if (entry.hasFile) entry = await update(await uploaded(session, entry, signal));
 
   const verdict = entry.attempt ? await unlessAborted(hasArrived(session, entry, entry.attempt), signal) : false;
@@ -90,8 +94,12 @@ function withMentions({ rooms }: Session, { chat, action }: Entry): Action {
   return { ...action, mentions: mentionsIn(action.body, people) };
 }
 
-function hasSecret({ action, isEncrypted }: Entry): boolean {
-  return isEncrypted && (action.kind === "text" || action.kind === "reaction");
+function hasContent({ action }: Entry): boolean {
+  return action.kind === "text" || action.kind === "reaction";
+}
+
+function hasSecret(entry: Entry): boolean {
+  return entry.isEncrypted && hasContent(entry);
 }
 
 async function answered({ link }: Session, { id, chat }: Entry, mark: string, signal: AbortSignal): Promise<void> {

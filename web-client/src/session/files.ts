@@ -82,6 +82,7 @@ export async function upload(session: Session, file: File, encrypts: boolean, re
   const service = await unlessAborted(session.services.with(NS.upload), signal);
   if (!service) throw new Problem(t("This server does not store files."));
 
+  if (file.size === 0) throw new Problem(t("This file is empty."));
   const limit = Number(fieldValue(service.fields, "max-file-size") ?? Infinity);
   if (file.size > limit) throw new Problem(t("This file is larger than {size}.", { size: formatSize(limit) }));
 

@@ -12,9 +12,10 @@ export function hasLeftovers(): boolean {
   return revoked().length > 0;
 }
 
-/** Moves what the account with this id has left under an earlier address. */
-export async function adoptLeftovers({ link, notes, store }: Session, id: string): Promise<void> {
-  for (const holder of revoked().filter((it) => it.id === id && it.jid !== link.account)) {
+/** Moves what the account with this id has left under an earlier address, or in the storage of the other kind of login. */
+export async function adoptLeftovers({ account, notes, store }: Session, id: string): Promise<void> {
+  const isElsewhere = ({ jid, stays }: Holder) => jid !== account.login.jid || stays !== account.login.stays;
+  for (const holder of revoked().filter((it) => it.id === id && isElsewhere(it))) {
     await copyOutbox(new Store(holder), store);
     // A draft must not lose its closed lock.
     notes.copy(new Notes(holder), "draft", "encrypts");

@@ -48,6 +48,8 @@ export class Link {
   private readonly waiters = new Set<(element: Xml) => void>();
   private connection = new AbortController();
   private silence = 0;
+  /** When `silence` has last changed, by the monotonic clock. */
+  private countedAt = 0;
   private failures = 0;
   private clockOffset = 0;
 
@@ -178,14 +180,14 @@ export class Link {
   }
 
   private connect(): void {
-    this.silence = 0;
+    this.setSilence(0);
     const listener = { received: (it: Xml) => this.received(it), ended: (it: Ending) => this.ended(it) };
     this.stream = new Stream(this.account, this.owner.secret(), this.position, listener);
   }
 
   private received(element: Xml): void {
     const { name, attrs } = element;
-    this.silence = 0;
+    this.setSilence(0);
     if (this.isOnline.peek()) this.isInterrupted.value = false;
 
     if (attrs.xmlns === NS.sm) this.followSession(element);
@@ -225,15 +227,25 @@ export class Link {
     this.connect();
   }
 
-  /** A lost network gives no error. The seconds are counted, not read from the clock, so that a busy page does not blame the server. */
+  private setSilence(seconds: number): void {
+    this.silence = seconds;
+    this.countedAt = performance.now();
+  }
+
+  /** A lost network gives no error. */
   private watch(): void {
-    this.silence++;
+    // A visible page counts its ticks, so that a busy one does not blame the server. A hidden one may get only one tick a minute.
+    const passed = document.hidden ? Math.max(1, (performance.now() - this.countedAt) / 1000) : 1;
+    const probe = document.hidden ? PROBE_IN_BACKGROUND : PROBE;
+    // The time for an answer begins with the probe.
+    this.setSilence(this.silence < probe ? Math.min(this.silence + passed, probe) : this.silence + passed);
+
     if (!this.isOnline.peek()) {
       if (this.silence > LOGIN_TIMEOUT) this.stream?.end();
       return;
     }
 
-    const unanswered = this.silence - (document.hidden ? PROBE_IN_BACKGROUND : PROBE);
+    const unanswered = this.silence - probe;
     if (unanswered >= 0) this.send(xml("r", { xmlns: NS.sm }));
     if (unanswered >= WARN) this.isInterrupted.value = true;
     if (unanswered >= GIVE_UP) this.stream?.end();

@@ -16,6 +16,7 @@ export interface Draft {
     readonly isEncrypted: boolean;
     /** A correction replaces the whole message, so it repeats what that has answered. */
     readonly replyTo?: string;
+    readonly replyAuthor?: string;
   };
   /** The draft that a correction has displaced. */
   readonly displaced?: string;
@@ -25,6 +26,8 @@ interface Kinds {
   draft: Draft;
   /** The user's choice for a chat. */
   encrypts: boolean;
+  /** The account lacks that choice. */
+  unshared: true;
   /** A chat that the server does not list, since it has no archive. */
   unlisted: Address;
   /** The address that the other person had before a rename. */
@@ -45,6 +48,7 @@ interface Kinds {
 export const KINDS = [
   "draft",
   "encrypts",
+  "unshared",
   "unlisted",
   "former",
   "unarchived",
@@ -91,6 +95,10 @@ export class Notes {
     return this.keysOf(kind).map((key) => JSON.parse(this.storage.getItem(key) ?? "null"));
   }
 
+  names(kind: keyof Kinds): string[] {
+    return this.keysOf(kind).map((key) => key.slice(this.keyOf(kind, "").length));
+  }
+
   set<Kind extends keyof Kinds>(kind: Kind, name: string, value: Kinds[Kind] | undefined): void {
     if (this.isClosed) return;
 
@@ -103,8 +111,7 @@ export class Notes {
   /** A note that exists here stays. */
   copy(from: Notes, ...kinds: (keyof Kinds)[]): void {
     for (const kind of kinds) {
-      const names = from.keysOf(kind).map((key) => key.slice(from.keyOf(kind, "").length));
-      for (const name of names) this.set(kind, name, this.peek(kind, name) ?? from.peek(kind, name));
+      for (const name of from.names(kind)) this.set(kind, name, this.peek(kind, name) ?? from.peek(kind, name));
     }
   }
 

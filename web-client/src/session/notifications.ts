@@ -7,6 +7,10 @@ import { pathOf } from "./paths";
 import type { Session } from "./session";
 
 const MAX_TEXT_LENGTH = 300;
+/** The least time between two sounds, in milliseconds. At a login, hundreds of messages can arrive at once. */
+const CHIME_PAUSE = 2000;
+
+let chimedAt = -Infinity;
 
 /** The newest notification of each conversation. */
 const shown = new WeakMap<Conversation, { notification: Notification; part: Part }>();
@@ -59,7 +63,8 @@ function focusLock({ link }: Session, { address }: Conversation): string {
 
 function chime(): void {
   // Browsers refuse sound until the user has clicked in the page.
-  if (!navigator.userActivation.hasBeenActive) return;
+  if (!navigator.userActivation.hasBeenActive || performance.now() < chimedAt + CHIME_PAUSE) return;
+  chimedAt = performance.now();
 
   const audio = new AudioContext();
   const tone = new OscillatorNode(audio, { frequency: 880 });

@@ -81,12 +81,10 @@ export class Outbox {
     this.sendAll();
   }
 
-  async retry({ id, chat, isEncrypted, keptAs, wasRefused, attempt }: Entry): Promise<void> {
-    // The user may have closed the lock since. A stanza that may have arrived must stay the same.
-    const isLockNew = !isEncrypted && !attempt && this.session.conversations.get(chat).encrypts;
+  async retry({ id, chat, keptAs, wasRefused, attempt }: Entry): Promise<void> {
     // Readers and trust may have changed since a refused stanza was encrypted. The user's own archive can have a copy of that.
     const isStale = keptAs && wasRefused && !attempt;
-    const anew = isStale || isLockNew ? { stanza: undefined, keptAs: undefined, isEncrypted: true } : {};
+    const anew = isStale ? { stanza: undefined, keptAs: undefined } : {};
     await this.update(id, { failure: undefined, ...anew }, ...(isStale && chat.kind === "room" ? [dropping(keptAs)] : []));
     this.sendAll();
   }

@@ -11,6 +11,7 @@ import { isRefusal, Refusal, refusalIn } from "../protocol/stanza";
 import type { Xml } from "../protocol/xml";
 import { explain, inBackground, Lost, Problem } from "./problems";
 import type { Session } from "./session";
+import { pause } from "./waiting";
 
 export type Presence =
   { readonly is: "joining" | "inside" } | { readonly is: "outside"; readonly why?: string; readonly needsPassword?: boolean };
@@ -21,6 +22,8 @@ export const LASTING = { "muc#roomconfig_persistentroom": true, "muc#roomconfig_
 const HISTORY_WITHOUT_ARCHIVE = 50;
 const MAX_NICKS = 5;
 const RETRY = 15_000;
+/** How often the page asks for a room whose service has stopped. */
+const MAX_RETURNS = 40;
 
 export class Room {
   readonly presence = signal<Presence>({ is: "outside" });
@@ -137,6 +140,7 @@ export class Room {
 
     if (isPresent) this.self.value = occupant;
     else if (cause === "interrupted") void this.join();
+    else if (cause === "stopped") inBackground(this.awaitService());
     else if (cause !== "renamed" && cause !== "left") this.putOutside([inWords(cause), news.reason].filter(Boolean).join(" "));
   }
 
@@ -165,13 +169,30 @@ export class Room {
     } catch (error) {
       if (error instanceof Lost) return;
 
+      const needsPassword = isRefusal(error, "not-authorized");
       const isPassing = error instanceof Refusal && (error.isTemporary || error.condition === "remote-server-timeout");
-      if (isPassing) setTimeout(() => this.presence.peek().is === "joining" && this.join(), RETRY);
-      else
-        this.putOutside(
-          isRefusal(error, "not-authorized") ? t("This room needs a password.") : explain(error),
-          isRefusal(error, "not-authorized"),
-        );
+      // A limit may last until the user acts, so the page names it.
+      if (!isPassing || isRefusal(error, "resource-constraint")) {
+        this.putOutside(needsPassword ? t("This room needs a password.") : explain(error), needsPassword);
+      }
+
+      const refused = this.presence.peek();
+      if (isPassing) setTimeout(() => this.presence.peek() === refused && this.join(), RETRY);
+    }
+  }
+
+  /** A service that restarts and one that is removed send the same code. Joining a room that has gone would create it anew. */
+  private async awaitService(): Promise<void> {
+    this.putOutside(t("The service of this room has stopped."));
+    const stopped = this.presence.peek();
+
+    for (let attempt = 0; attempt < MAX_RETURNS; attempt++) {
+      await pause(RETRY);
+      const outcome = await this.describe().catch((error: unknown) => error);
+      if (this.presence.peek() !== stopped) return;
+
+      if (outcome === undefined) return this.join();
+      if (isRefusal(outcome, "item-not-found", "gone")) return this.putOutside(inWords("destroyed"));
     }
   }
 

@@ -3,12 +3,13 @@
 import { signal } from "@preact/signals";
 import { t } from "../locales";
 import { folded } from "../model/words";
-import { domainOf, localOf } from "../protocol/jid";
+import { bareOf, domainOf, localOf, resourceOf } from "../protocol/jid";
 import { NS } from "../protocol/ns";
 import { type Bookmark, bookmarkOf, items, type Notification, publishBookmark } from "../protocol/pubsub";
 import * as muc from "../protocol/rooms";
 import { type Item, info, listItems } from "../protocol/services";
 import { isRefusal, Refusal } from "../protocol/stanza";
+import type { Xml } from "../protocol/xml";
 import { isUnavailable } from "./archive";
 import { Problem } from "./problems";
 import { LASTING, Room } from "./room";
@@ -32,6 +33,16 @@ export class Rooms {
 
   find(jid: string): Room | undefined {
     return this.all.peek().get(jid);
+  }
+
+  /** The real address of the occupant who has sent a stanza. A nickname can change hands, so the id must fit too. */
+  senderOf(stanza: Xml): string | undefined {
+    const occupant = this.occupantAt(stanza.attrs.from ?? "");
+    return occupant?.author === muc.occupantIdIn(stanza) ? occupant?.jid : undefined;
+  }
+
+  occupantAt(address: string): muc.Occupant | undefined {
+    return this.find(bareOf(address))?.occupants.value.get(resourceOf(address) ?? "");
   }
 
   /** Enters all rooms, as a new session or a new page must. */

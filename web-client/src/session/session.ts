@@ -1,6 +1,6 @@
 // Connects the parts of a logged-in page, and hands each stanza to the one that it concerns.
 
-import { signal } from "@preact/signals";
+import { effect, signal } from "@preact/signals";
 import { t } from "../locales";
 import type { Address, Part } from "../model/part";
 import { type Library, loadLibrary } from "../omemo/library";
@@ -21,6 +21,7 @@ import { base64, utf8 } from "./encoding";
 import { type Arrival, Inbox } from "./inbox";
 import { inherit } from "./inheritance";
 import { Link } from "./link";
+import { Locks } from "./locks";
 import { type Login, secretOf } from "./login";
 import { Notes } from "./notes";
 import { Outbox } from "./outbox";
@@ -48,6 +49,7 @@ const FEATURES = [
   NS.retract,
   `${NS.bookmarks}+notify`,
   `${NS.displayed}+notify`,
+  `${NS.locks}+notify`,
 ];
 const OMEMO_FEATURES = [`${NS.omemo1}.devicelist+notify`, `${NS.omemo2}:devices+notify`];
 const RETRY = 5000;
@@ -64,6 +66,7 @@ export class Session {
   readonly conversations: Conversations;
   readonly inbox: Inbox;
   readonly outbox: Outbox;
+  readonly locks: Locks;
 
   /** The stored data belong to this user, and may be shown. */
   readonly isOpen = signal(false);
@@ -84,6 +87,8 @@ export class Session {
   private releaseInbox = () => {};
   /** Whether this page has completed `setUp` for the present session. */
   private isSetUp = false;
+  /** The status that this session has sent last, as JSON. */
+  private announced?: string;
 
   constructor(login: Login) {
     this.store = new Store(login);
@@ -105,6 +110,7 @@ export class Session {
     this.conversations = new Conversations(this);
     this.inbox = new Inbox(this.notes, { handle: (it) => this.dispatch(it), isOnlyCopy: (it) => this.isOnlyCopy(it) });
     this.outbox = new Outbox(this);
+    this.locks = new Locks(this.link, this.notes, this.inbox);
 
     this.hasOmemo = settings.omemo && login.stays;
     this.omemoLibrary = this.hasOmemo ? loadLibrary() : undefined;
@@ -127,6 +133,12 @@ export class Session {
 
     // The server gives a message without an archive only once, so the page must be able to decrypt before it connects.
     await this.omemoLibrary;
+
+    // Each tab has a presence of its own, and others see the most available one.
+    effect(() => {
+      const isOutdated = JSON.stringify(this.status) !== this.announced;
+      if (this.isReady.value && isOutdated) inBackground(this.announce());
+    });
     this.link.start();
   }
 
@@ -134,9 +146,8 @@ export class Session {
     return this.notes.get("status") ?? { availability: "online" };
   }
 
-  async changeStatus(status: Status): Promise<void> {
+  changeStatus(status: Status): void {
     this.notes.set("status", "", status);
-    if (this.link.isOnline.peek()) await this.announce();
   }
 
   /** The user as an author. A room gives its id only with the join, and what waits for that must be visible too. */
@@ -155,11 +166,11 @@ export class Session {
     });
   }
 
-  /** Returns the part itself, unless its stanza is encrypted for this browser. */
+  /** Returns the same content, unless the stanza is encrypted for this browser. */
   async decrypt(stanza: Xml, chat: Address, part: Part): Promise<Part> {
     const isSealed = child(stanza, "encrypted", NS.omemo1) ?? child(stanza, "encrypted", NS.omemo2);
     const omemo = isSealed && (await this.omemo().catch(() => undefined));
-    return omemo ? omemo.decrypt(stanza, chat, part) : part;
+    return omemo ? omemo.decrypt(stanza, chat, { ...part, jid: part.jid ?? this.rooms.senderOf(stanza) }) : part;
   }
 
   private async open(): Promise<void> {
@@ -192,6 +203,7 @@ export class Session {
     this.failure.value = undefined;
     this.isReady.value = true;
     this.conversations.reconnected(hasMissedNothing);
+    this.locks.shareAll();
     this.outbox.sendAll();
     inBackground(this.omemo().then((it) => it?.connected(hasMissedNothing)));
   }
@@ -207,7 +219,7 @@ export class Session {
 
     // The server answers in order, so the counts would otherwise wait for all rooms.
     inBackground(this.conversations.refresh());
-    await this.rooms.start();
+    await Promise.all([this.locks.start(), this.rooms.start()]);
     this.isSetUp = true;
   }
 
@@ -222,7 +234,9 @@ export class Session {
 
   private async announce(): Promise<void> {
     const hash = await crypto.subtle.digest("SHA-1", utf8(ownInfo(this.features).summary));
-    this.link.send(presence(this.status, capabilities(base64(hash))));
+    const { status } = this;
+    this.link.send(presence(status, capabilities(base64(hash))));
+    this.announced = JSON.stringify(status);
   }
 
   private received(stanza: Xml): void {
@@ -262,6 +276,7 @@ export class Session {
     if (notification) {
       if (from === this.link.account && notification.node === NS.bookmarks) this.rooms.takeBookmarks(notification);
       if (from === this.link.account && notification.node === NS.displayed) this.conversations.takeMarkers(notification);
+      if (from === this.link.account && notification.node === NS.locks) this.locks.take(notification);
       inBackground(this.omemo().then((it) => it?.takeNotification(from, notification)));
       if (!child(message, "body")) return;
     }

@@ -76,10 +76,18 @@ export class Store {
 }
 
 class Database implements Backend {
-  private readonly database: Promise<IDBPDatabase>;
+  private database: Promise<IDBPDatabase>;
 
-  constructor(name: string) {
-    this.database = openDB(name, 1, { upgrade: (it) => it.createObjectStore("values") });
+  constructor(private readonly name: string) {
+    this.database = this.open();
+  }
+
+  /** A browser can close the connection, as Safari does in a background tab. */
+  private open(): Promise<IDBPDatabase> {
+    const terminated = () => {
+      this.database = this.open();
+    };
+    return openDB(this.name, 1, { upgrade: (it) => it.createObjectStore("values"), terminated });
   }
 
   async get(key: string): Promise<unknown> {

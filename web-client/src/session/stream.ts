@@ -2,6 +2,7 @@
 
 import { type SMState, Strophe } from "strophe.js";
 import { NS } from "../protocol/ns";
+import { preparedPassword, scramName } from "../protocol/sasl";
 import { elements, fromDom, serialize, type Xml, xml } from "../protocol/xml";
 import { websocketUrl } from "./settings";
 
@@ -84,6 +85,7 @@ export class Stream {
       const ending = endingOf(status, condition, element);
       if (ending) this.end(ending);
     });
+    if (mechanisms === SCRAM) this.connection.authcid = scramName(jid);
   }
 
   /** Returns how many stanzas the session has sent. */
@@ -112,11 +114,12 @@ export class Stream {
 export function keyFor(jid: string, password: string): Promise<Key | Ending> {
   const connection = new Strophe.Connection(websocketUrl, { protocol: "wss", mechanisms: SCRAM, explicitResourceBinding: true });
   const outcome = new Promise<Key | Ending>((resolve) => {
-    connection.connect(jid, password, (status, condition, element) => {
+    connection.connect(jid, preparedPassword(password), (status, condition, element) => {
       const ending = endingOf(status, condition, element);
       if (ending) resolve(ending);
       if (status === Status.BINDREQUIRED) resolve(connection.scram_keys as unknown as Key);
     });
+    connection.authcid = scramName(jid);
   });
   return outcome.finally(() => connection.disconnect());
 }

@@ -31,14 +31,17 @@ export class Editor {
   reply(message: Message): void {
     const id = this.conversation.referenceTo(message);
     const { draft, displaced } = this.state.peek();
-    if (id) this.change({ draft: displaced ?? draft, refers: { as: "reply", id, key: message.key, isEncrypted: message.isEncrypted } });
+    const { key, isEncrypted, original } = message;
+    const replyAuthor = this.conversation.addressOf(original);
+    if (id) this.change({ draft: displaced ?? draft, refers: { as: "reply", id, key, isEncrypted, replyAuthor } });
     this.focusRequests.value++;
   }
 
-  correct({ key, original, text, isEncrypted }: Message): void {
+  correct({ key, original, text, isEncrypted, answers }: Message): void {
     const id = original.id ?? original.originId;
     const { draft, displaced } = this.state.peek();
-    const refers = id && ({ as: "correction", id, key, isEncrypted, replyTo: text?.replyTo } as const);
+    const replyAuthor = answers && this.conversation.addressOf(answers.original);
+    const refers = id && ({ as: "correction", id, key, isEncrypted, replyTo: text?.replyTo, replyAuthor } as const);
     if (refers && text) this.change({ draft: text.body, displaced: displaced ?? draft, refers });
     this.focusRequests.value++;
   }

@@ -56,10 +56,13 @@ export function useLoaded<Value>(load: () => Promise<Value>, inputs: unknown[], 
   return loaded;
 }
 
+export const NO_CHOICE = -1;
+
 /** The chosen entry of a list that the arrow keys move through while the focus stays in a field. */
-export function useChoice(count: number, query: string) {
-  const [state, setState] = useState({ query, at: 0 });
-  const chosen = state.query === query ? Math.min(state.at, count - 1) : 0;
+export function useChoice(count: number, query: string, first = 0) {
+  const [state, setState] = useState({ query, at: first });
+  if (state.query !== query) setState({ query, at: first });
+  const chosen = state.query === query ? Math.min(state.at, count - 1) : first;
 
   /** Returns whether it has taken the key. */
   function move(event: KeyboardEvent): boolean {
@@ -67,7 +70,7 @@ export function useChoice(count: number, query: string) {
     if (!step || count === 0 || event.altKey) return false;
 
     event.preventDefault();
-    setState({ query, at: (chosen + step + count) % count });
+    setState({ query, at: chosen === NO_CHOICE ? 0 : (chosen + step + count) % count });
     return true;
   }
   return { chosen, move };

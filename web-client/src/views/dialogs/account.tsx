@@ -20,8 +20,8 @@ export function AccountDialog() {
   const { status, link, account, hasOmemo } = session;
   const themes: Record<Theme, string> = { system: t("Like the system"), light: t("Light"), dark: t("Dark") };
 
-  async function saveStatus(entries: Entries) {
-    await session.changeStatus({ availability: entries.raw("availability") as Availability, text: entries.text("text") });
+  function saveStatus(entries: Entries) {
+    session.changeStatus({ availability: entries.raw("availability") as Availability, text: entries.text("text") });
     closeDialog();
   }
 

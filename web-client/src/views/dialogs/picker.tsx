@@ -8,7 +8,7 @@ import type { Person } from "../../session/people";
 import { settings } from "../../session/settings";
 import { Avatar } from "../avatar";
 import { attempt } from "../controls";
-import { useChoice, useLoaded, useSession } from "../hooks";
+import { NO_CHOICE, useChoice, useLoaded, useSession } from "../hooks";
 
 export interface Option {
   readonly key: string;
@@ -27,10 +27,12 @@ export function Picker(props: {
   onQuery: (text: string) => void;
   options: readonly Option[];
   isLoading?: boolean;
+  /** A choice cannot be taken back, so an empty field chooses nothing by itself. */
+  isFinal?: boolean;
 }) {
-  const { label, query, onQuery, options, isLoading } = props;
+  const { label, query, onQuery, options, isLoading, isFinal } = props;
   const id = useId();
-  const { chosen, move } = useChoice(options.length, query);
+  const { chosen, move } = useChoice(options.length, query, isFinal && !query.trim() ? NO_CHOICE : 0);
   useEffect(() => document.getElementById(`${id}-${chosen}`)?.scrollIntoView({ block: "nearest" }), [id, chosen]);
 
   function onKeyDown(event: KeyboardEvent) {
@@ -49,7 +51,7 @@ export function Picker(props: {
         placeholder={label}
         aria-expanded={hasOptions}
         aria-controls={id}
-        aria-activedescendant={hasOptions ? `${id}-${chosen}` : undefined}
+        aria-activedescendant={options[chosen] ? `${id}-${chosen}` : undefined}
         autocomplete="off"
         value={query}
         onInput={({ currentTarget }) => onQuery(currentTarget.value)}

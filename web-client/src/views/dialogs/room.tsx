@@ -33,7 +33,7 @@ export function InviteDialog({ room }: { room: Room }) {
   const options = usePeople(query, invite).map((it) => (room.members.value.has(it.key) ? { ...it, hint: t("Member") } : it));
   return (
     <Dialog title={t("Invite people")}>
-      <Picker label={t("Name or address")} query={query} onQuery={setQuery} options={options} />
+      <Picker label={t("Name or address")} query={query} onQuery={setQuery} options={options} isFinal />
     </Dialog>
   );
 }
