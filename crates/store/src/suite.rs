@@ -305,11 +305,19 @@ fn a_database_and_its_copy_equal_the_model(
         purge(database);
         purge(copy);
     }
-    assert_eq!(
-        database.read(0, u64::MAX),
-        copy.read(0, u64::MAX),
-        "seed {seed}"
-    );
+    assert_eq!(needed(database), needed(copy), "seed {seed}");
+}
+
+/// All records, without the erasures of rows that a later one repeats. Whether a database still has
+/// those depends on when its schema was upgraded.
+fn needed(database: &dyn Database) -> Batch {
+    let mut batch = database.read(0, u64::MAX).expect("read");
+    let all = batch.records.clone();
+    batch.records.retain(|it| {
+        let is_repeated = |by: &Record| by.number > it.number && by.change == it.change;
+        !(matches!(it.change, Change::Erase(..)) && all.iter().any(is_repeated))
+    });
+    batch
 }
 
 struct History {
