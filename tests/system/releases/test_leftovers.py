@@ -17,6 +17,8 @@ VIEWS = ["chat show", "chat push-timeout", "cluster limits", "cluster contacts",
 def settings(node: Installation) -> dict[str, Any]:
     found = {view: node.shown(view) for view in VIEWS}
     del found["cluster limits"]["size"]["memory_bytes"]
+    # The default quota follows the free space.
+    del found["chat show"]["limits"]["upload"]["total_bytes"]
     configuration = node.configuration()
     # `released_installation` moves this port.
     del configuration["clients"]["http_listen"]
@@ -35,7 +37,7 @@ def test_an_upgraded_cluster_is_like_a_new_one(release: type[ChatCluster], harne
         node.set_up_jitsi()
         new = settings(node)
         assert not leftovers(node)
-        assert "64.0 MiB per file, 640.0 MiB per user per day, 4.0 GiB in total" in node.printed("chat show")
+        assert "64.0 MiB per file, 640.0 MiB per user per day" in node.printed("chat show")
     shutil.rmtree(directory)
 
     with released_installation(release, harness, port_offset) as node:

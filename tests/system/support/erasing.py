@@ -84,6 +84,8 @@ class Company:
     people: list[Person] = field(default_factory=lambda: [Person(it) for it in ("ann", "bob", "cyd")])
     planted: list[Planted] = field(default_factory=list)
     files: list[File] = field(default_factory=list)
+    #: Who has retracted a message, and where. An archive keeps that as a message of its own.
+    retractions: list[tuple[Person, str]] = field(default_factory=list)
     #: Whether the cluster still runs the last release.
     is_former: bool = False
     numbers: int = 0
@@ -245,8 +247,9 @@ class Company:
 
     async def retract(self) -> None:
         if it := self.choose(self.is_retractable):
-            await self.send(it, f"<retract xmlns='urn:xmpp:message-retract:1' id='{it.stanza_id or it.id}'/>")
+            await self.send(it, f"<retract xmlns='urn:xmpp:message-retract:1' id='{it.stanza_id or it.id}'/><body>retracted</body>")
             it.is_erased = True
+            self.retractions.append((it.author, it.place))
 
     async def retract_item(self) -> None:
         if it := self.choose(lambda it: it.place == "news"):
@@ -262,13 +265,12 @@ class Company:
     async def delete(self) -> None:
         if it := self.choose(lambda it: it.stanza_id):
             it.is_erased = True
-            # The amount covers the named message, and not its other versions.
-            is_exact = len(it.marks) == 1
-            await self.administer(f"abuse delete-message {it.place} {it.stanza_id}", f"/abuse/message?owner={it.place}&id={it.stanza_id}", is_exact=is_exact)
+            await self.administer(f"abuse delete-message {it.place} {it.stanza_id}", f"/abuse/message?owner={it.place}&id={it.stanza_id}")
 
     async def clear(self) -> None:
         room = self.dice.choice([HALL, DESK])
         self.erase(lambda it: it.place == room)
+        self.retractions = [it for it in self.retractions if it[1] != room]
         await self.administer(f"room clear {room}", f"/room/clear?name={room}", room=room)
 
     async def limit_room(self) -> None:
@@ -288,7 +290,7 @@ class Company:
         await self.ask(owner.stream, room, f"<query xmlns='{MUC}#owner'><destroy/></query>")
         it.is_erased = True
 
-    async def administer(self, command: str, page: str, typed: dict | None = None, room: str | None = None, is_exact: bool = True) -> str:
+    async def administer(self, command: str, page: str, typed: dict | None = None, room: str | None = None) -> str:
         """Erases by the command or on the page. The amounts that either announces must be those of the effect, and are returned."""
 
         async def stored() -> tuple[int, int]:
@@ -304,7 +306,7 @@ class Company:
         await self.settle()
 
         files, messages = (old - new for old, new in zip(before, await stored(), strict=True))
-        if is_exact and not self.is_former:
+        if not self.is_former:
             assert amount(amounts, "B of files") == files, amounts
             assert not room or amount(amounts, "archived message") == messages, amounts
         return amounts
@@ -349,6 +351,7 @@ class Company:
             it.is_lost |= it.uploader is leaver
         if when == "before":
             written = sum(len(it.marks) for it in self.planted if own(it) and not it.is_erased and it.place != "news")
+            written += sum(author is leaver and place in (HALL, DESK) for author, place in self.retractions)
             self.erase(own)
             amounts = await self.administer(erase, f"/user/remove?name={leaver.name}", {"erase_messages": True})
             assert self.is_former or amount(amounts, "room message") == written, amounts
