@@ -393,9 +393,15 @@ class Company:
         self.node.printed("cluster level raise --yes")
         self.is_former = False
 
-        left = {it.url for it in self.files if not it.is_lost and not self.is_named(it)}
-        wait_until(lambda: {it["url"] for it in self.node.xmpp("erasure", "files")} == left, "the files without messages are listed")
-        if left:
+        # With PostgreSQL, the journal keeps its records for long. If it still has a message and its end, the file goes at once.
+        keeps_journal = self.node.status()["store"]["backend"] == "postgresql"
+        unnamed = [it for it in self.files if not it.is_lost and not self.is_named(it)]
+
+        def waiting() -> set[str]:
+            return {it.url for it in unnamed if not keeps_journal or self.is_served(it)}
+
+        wait_until(lambda: {it["url"] for it in self.node.xmpp("erasure", "files")} == waiting(), "the files without messages are listed")
+        if left := waiting():
             wait_until(lambda: "left-files" in self.node.printed("erasure list"), "their grace period begins")
             assert all(self.is_served(it) for it in self.files if it.url in left)
             self.node.printed("erasure now left-files")
